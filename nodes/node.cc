@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/base/answer_time.h"
 #include "core/base/check.h"
 #include "core/flow/marks.h"
 #include "core/value/value_codec.h"
@@ -171,12 +170,7 @@ void Consumer::interrupt() {
 
 Result<JobHandle> Jobs::add(JobSpec spec, Millis timeout) {
   const auto target = lock_target();
-  if (!target) return closed();
-  auto job = to_new_job(std::move(spec));
-  if (!job) return fail(job.error());
-  const auto added = ask(*target, control::add_of_one(std::move(*job)), timeout);
-  if (!added) return fail(added.error());
-  return JobHandle(target, added->ids.front(), added->level, added->existed(0));
+  return target ? control::add(target, std::move(spec), target->deadline_for(timeout)) : closed();
 }
 
 Result<void> Jobs::add_async(JobSpec spec, std::function<void(Result<JobHandle>)> done) {
@@ -190,13 +184,7 @@ Result<void> Jobs::add_async(JobSpec spec, std::function<void(Result<JobHandle>)
 
 Result<std::vector<JobHandle>> Jobs::add_many(std::vector<JobSpec> specs, Millis timeout) {
   const auto target = lock_target();
-  if (!target) return closed();
-  if (specs.empty()) return std::vector<JobHandle>();
-  auto add = call::add_of(std::move(specs));
-  if (!add) return fail(add.error());
-  const auto added = ask(*target, std::move(*add), timeout);
-  if (!added) return fail(added.error());
-  return control::to_handles(target, *added);
+  return target ? control::add_many(target, std::move(specs), target->deadline_for(timeout)) : closed();
 }
 
 Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
@@ -205,7 +193,11 @@ Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
 }
 
 Result<JobHandle> Jobs::handle(JobId id) const {
-  return get(id, from_progress(Millis{5000})).map([&](const JobInfo& job) { return JobHandle(lock_target(), id, job.level); });
+  const auto target = lock_target();
+  if (!target) return closed();
+  return ask(*target, call::GetJob{id}, runtime::transfer_deadline(Millis{5000})).map([&](const JobInfo& job) {
+    return JobHandle(target, id, job.level);
+  });
 }
 
 Result<JobHandle> Jobs::handle(JobId id, Millis timeout) const {
@@ -274,6 +266,10 @@ Result<void> runtime::check_credential(const Node& node) {
 
 void runtime::warn_of_unprotected_authority(const Node& node) {
   std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
+}
+
+bool runtime::is_sending(const Node& node) {
+  return std::static_pointer_cast<Runtime>(target_of(node))->is_sending_to({});
 }
 
 std::string runtime::worker_topic(const Node& node) {
@@ -442,7 +438,7 @@ Result<void> Node::publish_durable_async(const DurableEvent& event, std::functio
 }
 
 Result<void> Node::try_publish_durable(const DurableEvent& event, Completion<Stored> done, Millis timeout) {
-  return control::begin_call(done, [&] { return control::try_publish_durable(*runtime_, event, timeout, std::move(done)); });
+  return control::begin_call(done, [&] { return control::try_publish_durable(*runtime_, event, runtime_->deadline_for(timeout), std::move(done)); });
 }
 
 Result<void> Node::request_async(std::string_view topic, const ParamSet& params, BytesView payload,

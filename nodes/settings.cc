@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"

@@ -14,7 +14,7 @@
 #include "transport/system/forks.h"
 #include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
-#include "transport/system/send_backlog.h"
+#include "transport/system/socket_scan.h"
 #include "transport/system/standard_streams.h"
 #include "transport/system/steady_time.h"
 #include "transport/system/tcp.h"
@@ -587,8 +587,8 @@ std::optional<std::uint64_t> ClientChannel::Impl::bytes_acknowledged() {
   std::optional<std::uint64_t> bytes;
   const auto& data = dealer_of(Lane::kData);
   if (data.watch.holds_first() && !data.watch.never_connected(SteadyClock::now() - data.opened)) bytes = 0;
-  for (const SendBacklog& backlog : send_backlogs()) {
-    if (backlog.peer == data_at_) bytes = bytes.value_or(0) + backlog.acknowledged;
+  for (const SocketState& socket : scan_sockets([this](int, const Endpoint& peer) { return peer == data_at_; })) {
+    if (socket.has_backlog) bytes = bytes.value_or(0) + socket.acknowledged;
   }
   return bytes;
 }

@@ -80,7 +80,7 @@ class ClientChannel final {
   Result<std::optional<Frame>> recv(Millis timeout);
   void wake();
 
-  // Counts of the kernel, which include unfinished frames. See send_backlogs() for the cost.
+  // Counts of the kernel, which include unfinished frames. See scan_sockets() for the cost.
   std::optional<std::uint64_t> bytes_acknowledged() const;  // Only while the data lane has a backlog.
   std::uint64_t bytes_received() const;
 

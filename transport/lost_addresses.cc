@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "transport/system/interfaces.h"
-#include "transport/system/send_backlog.h"
+#include "transport/system/socket_scan.h"
 
 namespace headrace::transport {
 namespace {

@@ -18,7 +18,7 @@
 #include "transport/listening/acceptor.h"
 #include "transport/listening/leaf_routes.h"
 #include "transport/sockets.h"
-#include "transport/system/send_backlog.h"
+#include "transport/system/socket_scan.h"
 #include "transport/system/waker.h"
 #include "transport/turn_share.h"
 
@@ -69,6 +69,7 @@ class Transport::Impl {
   Turn poll(Nanos at_most, TransportEvents& events);
   void watch(std::span<const int> fds) { watched_.assign(fds.begin(), fds.end()); }
   void close(Millis flush);
+  std::vector<SocketState> own_sockets();
 
   std::optional<Acceptor>& acceptor() { return acceptor_; }
   LeafRoutes& leaves() { return leaves_; }
@@ -372,13 +373,26 @@ void Transport::wake() { impl_->waker_.wake(); }
 TransportStats Transport::stats() const { return impl_->stats_; }
 void Transport::close(Millis flush) { impl_->close(flush); }
 
+std::vector<SocketState> Transport::Impl::own_sockets() {
+  const auto dialled = dealers().connected_endpoints();
+  return scan_sockets([&](int fd, const Endpoint& peer) {
+    return std::ranges::count(dialled, peer) > 0 || (acceptor() && acceptor()->has_accepted(fd));
+  });
+}
+
+Nanos Transport::time_to_connect() {
+  Nanos round_trip = impl_->dealers().longest_exchange_round_trip();
+  for (const SocketState& socket : impl_->own_sockets()) round_trip = std::max(round_trip, socket.round_trip);
+  return kRoundTripsToConnect * round_trip;
+}
+
 std::vector<LinkId> Transport::sending_links() {
   auto links = distant_handshakes(wire::Lane::kData);
   auto& acceptor = impl_->acceptor();
-  for (const SendBacklog& backlog : send_backlogs()) {
-    if (!backlog.advances) continue;
-    for (const LinkId link : impl_->dealers().links_with_data_to(backlog.peer)) links.push_back(link);
-    const auto leaf = acceptor ? acceptor->data_peer(backlog.fd) : std::nullopt;
+  for (const SocketState& socket : impl_->own_sockets()) {
+    if (!socket.advances) continue;
+    for (const LinkId link : impl_->dealers().links_with_data_to(socket.peer)) links.push_back(link);
+    const auto leaf = acceptor ? acceptor->data_peer(socket.fd) : std::nullopt;
     for (const auto& [link, route] : impl_->leaves().routes()) {
       if (route == leaf) links.push_back(link);
     }

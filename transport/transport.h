@@ -192,8 +192,10 @@ class Transport final {
   void wake();
 
   // The links whose data lane has a distant handshake, or a backlog that advances.
-  // See send_backlogs() for the cost.
+  // See scan_sockets() for the cost.
   std::vector<LinkId> sending_links();
+  // How long a new connection may take, by the longest round trip of this transport. It costs as much.
+  Nanos time_to_connect();
   TransportStats stats() const;
   void metrics(MetricList& out) const;
 

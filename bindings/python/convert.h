@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "bindings/python/instances.h"
+#include "core/base/deadline.h"
 #include "headrace/params.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
@@ -62,8 +63,8 @@ py::object from_time(WallTime time);                           // aware, UTC
 // Seconds, a timedelta, or a str for parse_duration(); rounded up to a millisecond.
 Millis to_millis(py::handle object, const char* what);
 std::optional<Millis> to_millis_or_none(py::handle object, const char* what);
-// None means `usual` from the last progress.
-Millis to_transfer_timeout(py::handle timeout, Millis usual = Millis{30'000});
+// For a call that begins now. None means `usual` from the last progress.
+Deadline to_deadline(py::handle timeout, Millis usual = Millis{30'000});
 
 // The bytes of any buffer, uncopied for as long as this lives.
 class Buffer {

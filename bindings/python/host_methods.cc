@@ -71,7 +71,9 @@ py::object publish_durable_later(const py::object& self, const py::object& topic
   const auto wait = to_millis_or_none(timeout, "timeout").value_or(kForever);
   const Promise promise(*host);
   const auto settle = promise.settler<Stored>(to_stored);
-  return promise.begin([&] { return control::try_publish_durable(*target, event, wait, settle); });
+  return promise.begin([&] {
+    return control::try_publish_durable(*target, event, target->deadline_for(wait), settle);
+  });
 }
 
 py::dict metrics_of(const py::object& self, const py::object& member, const py::object& timeout) {

@@ -8,8 +8,8 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
-#include "core/base/answer_time.h"
 #include "core/base/words.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::python {
 
@@ -107,8 +107,8 @@ std::optional<Millis> to_millis_or_none(py::handle object, const char* what) {
   return to_millis(object, what);
 }
 
-Millis to_transfer_timeout(py::handle timeout, Millis usual) {
-  return to_millis_or_none(timeout, "timeout").value_or(from_progress(usual));
+Deadline to_deadline(py::handle timeout, Millis usual) {
+  return timeout.is_none() ? runtime::transfer_deadline(usual) : runtime::fixed_deadline(to_millis(timeout, "timeout"));
 }
 
 }  // namespace headrace::python

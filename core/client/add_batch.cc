@@ -1,6 +1,5 @@
 #include "core/client/add_batch.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace headrace::client {
@@ -21,18 +20,18 @@ bool AddBatch::is_joinable(const Request& request) {
 }
 
 bool AddBatch::accepts(const Request& request) const {
-  return request.deadline >= first_deadline_ && request.after_progress == after_progress_ &&
-         request.deadline - first_deadline_ <= kDeadlineSpread &&
+  const MonoTime deadline = request.deadline.at();
+  return deadline >= first_deadline_ && deadline - first_deadline_ <= kDeadlineSpread &&
+         request.deadline.patience() == last_deadline_.patience() &&
          jobs_.takes(std::get<call::AddJobs>(request.call).jobs.front());
 }
 
 void AddBatch::push(MonoTime now, Request&& request, std::size_t bytes, std::size_t unanswered) {
   if (empty()) {
-    first_deadline_ = last_deadline_ = request.deadline;
-    after_progress_ = request.after_progress;
+    first_deadline_ = request.deadline.at();
     send_at_ = unanswered >= kBusyAdds ? now + kFillTime : MonoTime{};
   }
-  last_deadline_ = std::max(last_deadline_, request.deadline);
+  if (empty() || request.deadline.at() > last_deadline_.at()) last_deadline_ = request.deadline;
   jobs_.push(std::move(std::get<call::AddJobs>(request.call).jobs.front()));
   adders_.push_back(std::move(request.done));
   bytes_ += bytes;
@@ -40,7 +39,6 @@ void AddBatch::push(MonoTime now, Request&& request, std::size_t bytes, std::siz
 
 OpenCall AddBatch::take() {
   OpenCall call{{jobs_.take(), last_deadline_}, std::exchange(bytes_, 0)};
-  call.request.after_progress = after_progress_;
   if (call::joined_add(call.request.call) != nullptr) {
     call.adders = std::move(adders_);
   } else {

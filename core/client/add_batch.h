@@ -35,8 +35,8 @@ class AddBatch final {
   call::AddJoiner jobs_{kMostJobs};
   std::vector<Request::Done> adders_;
   std::size_t bytes_ = 0;
-  MonoTime first_deadline_{}, last_deadline_{}, send_at_{};
-  Millis after_progress_{0};
+  MonoTime first_deadline_{}, send_at_{};
+  Deadline last_deadline_;
 };
 
 }  // namespace headrace::client

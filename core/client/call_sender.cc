@@ -111,7 +111,6 @@ void CallSender::split_joined_adds(MonoTime now) {
       const auto bytes = call::bytes_of(add.jobs[i]);
       Request request{
           call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
-      request.after_progress = joined.request.after_progress;
       calls_
           .open(now, number + 1 + i,
                 {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
@@ -206,13 +205,12 @@ bool CallSender::tick(MonoTime now, Completions& out) {
   const bool receives = transfers_.is_receiving(now);
   while (const auto number = calls_.pop_due(now)) {
     OpenCall& call = *calls_.find(number);
+    Deadline& deadline = call.request.deadline;
     if (const auto progress = last_progress(call); progress != MonoTime{})
-      call.request.deadline =
-          std::max(call.request.deadline, progress + call.request.after_progress);
-    if (now >= call.request.deadline && call.request.after_progress > Millis{0} &&
-        !std::exchange(call.had_time_to_connect, true))
-      call.request.deadline += time_to_connect_;
-    if (now >= call.request.deadline) {
+      deadline.on_progress(progress);
+    if (now >= deadline.at() && !std::exchange(call.had_time_to_connect, true))
+      deadline.extend(time_to_connect_);
+    if (now >= deadline.at()) {
       if (calls_.adds().has(number) && may_be_queued(call) && transfers_.is_sending(now))
         transfers_.on_abandoned(now, number, call.copy);
       cancel_at_node(number, call);

@@ -39,7 +39,7 @@ void CallTable::fail_if(
 }
 
 void CallTable::set_due(std::uint64_t number, OpenCall& call, MonoTime due) {
-  call.due = std::min(call.request.deadline, due);
+  call.due = std::min(call.request.deadline.at(), due);
   due_.emplace(call.due, number);
 }
 

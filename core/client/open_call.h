@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/deadline.h"
 #include "core/call/calls.h"
 #include "core/wire/frame.h"
 
@@ -19,15 +20,12 @@ struct Request {
   using Done = std::function<void(Result<Answer> answer)>;
 
   call::Any call;
-  MonoTime deadline = kNever;
+  Deadline deadline{};
   Millis patience{0};  // How long the node may wait before it answers.
   Done done{};
   bool in_rounds = false;  // The call is a WaitJob that is repeated until the job has finished.
   MonoTime rounds_until = kNever;  // The first answer after this time ends such a call.
   bool joins = false;  // An add may share its call with others, because nobody will cancel it.
-  // While the call or its answer is in transit, the deadline is at least this long after the last
-  // progress. It is 0 for a timeout that the user has chosen.
-  Millis after_progress{0};
 
   // Whether a second copy of the call does no harm.
   bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/deadline.h"
 #include "core/call/calls.h"
 
 namespace headrace::control {
@@ -36,9 +37,7 @@ class CallChannel {
   virtual MonoTime now() const = 0;
   virtual void pause(Millis time) = 0;
   virtual bool is_interrupted() const = 0;
-  MonoTime deadline_after(Millis time) const {
-    return time >= std::chrono::years{10} ? kNever : now() + std::max(time, Millis{0});
-  }
+  MonoTime deadline_after(Millis time) const { return headrace::deadline_after(now(), time); }
 
   // Returns those `offline` owners that may have unfinished jobs.
   virtual std::vector<OwnerInfo> owners_with_hidden_jobs(std::vector<OwnerInfo> offline) = 0;

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 
 namespace headrace::control {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "core/call/workflow/retry.h"
 #include "headrace/workflow.h"
 

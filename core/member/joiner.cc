@@ -38,6 +38,7 @@ Joiner::Joiner(Shared& shared, const std::vector<std::string>& seeds, const std:
 }
 
 void Joiner::start() {
+  started_at_ = shared_.now;
   for (auto& contact : contacts_) {
     if (contact.endpoint == shared_.self().about().control_endpoint) {
       contact.self = true;
@@ -63,7 +64,8 @@ std::uint64_t Joiner::say_hello(const std::string& endpoint, const MemberRecord*
 
 void Joiner::dial(Contact& contact) {
   if (contact.attempts > 0) contact.tried = true;
-  if (contact.attempts == kTriesUntilLogged && contact.id.is_zero() && contact.failure.empty()) {
+  const bool is_late = contact.attempts >= kTriesUntilLogged && !shared_.may_still_answer(started_at_);
+  if (is_late && contact.id.is_zero() && contact.failure.empty()) {
     log_failure(contact, LogCode::warning("member.join_failed"),
                 "no node answers there; check the address and --cluster, that the node runs and "
                 "listens on this network, and that firewalls allow connections in both directions");
@@ -75,6 +77,12 @@ void Joiner::dial(Contact& contact) {
       shared_.now + shared_.jittered(std::min<Nanos>(doubled, profile.hello_backoff_max));
   if (contact.stores.empty()) contact.round = say_hello(contact.endpoint, shared_.table.find(contact.id));
   for (const NodeId& id : contact.stores) contact.round = say_hello(contact.endpoint, shared_.table.find(id), id);
+}
+
+bool Joiner::awaits_first_answer() const {
+  return std::ranges::any_of(contacts_, [](const Contact& contact) {
+    return contact.given && !contact.self && contact.id.is_zero() && contact.failure.empty();
+  });
 }
 
 void Joiner::log_failure(Contact& contact, LogCode code, const std::string& why) {

@@ -36,6 +36,8 @@ class Joiner final {
   void lost(NodeId member);
   void look_for(NodeId node, const std::string& endpoint);
 
+  bool awaits_first_answer() const;  // See Membership.
+
   // Who answered last there; zero: nobody did, or it is no address that was given.
   NodeId met_at(const std::string& endpoint) const;
   // A seed has answered, but its view is not here yet.
@@ -82,6 +84,7 @@ class Joiner final {
   std::vector<Contact> contacts_;
   std::map<std::string, MonoTime> dialled_;  // by hello(), lately
   MonoTime reconnect_at_ = kNever;
+  MonoTime started_at_{};
   std::vector<PinnedAddress> missing_;  // In the order of their loss.
   std::size_t missing_greeted_ = 0;
   MonoTime greet_missing_at_{};

@@ -38,9 +38,10 @@ void LeafSeeds::ping() {
 }
 
 void LeafSeeds::tick() {
-  ++ticks_;
+  if (ticks_++ == 0) started_at_ = shared_.now;
   ping();
-  if (ticks_ != kTicksUntilLogged) return;
+  if (is_judged_ || ticks_ < kTicksUntilLogged || shared_.may_still_answer(started_at_)) return;
+  is_judged_ = true;
   for (Seed& seed : seeds_) {
     if (!seed.failure.empty()) continue;
     if (seed.id.is_zero()) {

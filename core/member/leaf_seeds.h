@@ -23,6 +23,7 @@ class LeafSeeds final {
 
   // Each seed has answered, or has had an interval to do so.
   bool have_had_time() const;
+  bool is_judged() const { return is_judged_; }  // The silent seeds have been logged.
   bool includes(const NodeId& node) const;
   // See Membership for these two.
   NodeId met_at(const std::string& endpoint) const;
@@ -42,6 +43,8 @@ class LeafSeeds final {
   Shared& shared_;
   std::vector<Seed> seeds_;
   std::uint64_t ticks_ = 0;
+  MonoTime started_at_{};
+  bool is_judged_ = false;
 };
 
 }  // namespace headrace

@@ -86,6 +86,10 @@ class Membership final {
   void link_refused(MonoTime now, NodeId node);
   // The member is far away, and has begun a handshake. Its answers need another connection after that.
   void link_connecting(MonoTime now, NodeId node) { shared_.suspicions.put_off(node, now + Millis{15'000}); }
+  // Whether a seed or a leaf's store has neither answered nor been logged as silent. Meanwhile the
+  // caller reports how long a connection takes.
+  bool awaits_first_answer() const { return stores_ ? stores_->awaits_first_answer() : joiner_.awaits_first_answer(); }
+  void set_time_to_connect(Nanos time) { shared_.time_to_connect = time; }
   // Somebody says that `node` is at `endpoint`. Says hello there if it is not known as live; of a
   // large cluster a few members do. Somebody of this node's own identity is asked, too.
   void heard_of(MonoTime now, NodeId node, const std::string& endpoint);

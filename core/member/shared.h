@@ -29,12 +29,16 @@ struct Shared {
         health(timing.health_max),
         lives(common != nullptr ? *common : own_lives) {}
 
+  // A distant node is not a silent node. Its answer may need a second connection.
+  bool may_still_answer(MonoTime dialled_at) const { return now < dialled_at + 2 * time_to_connect; }
+
   NodeId self_id;
   Profile profile;
   Random& random;
   LocalHealth health;
   MonoTime now{};
   std::optional<Nanos> clock{};  // what wall time is ahead of `now`; told to others, used for nothing
+  Nanos time_to_connect{};  // by the longest round trip, while Membership::awaits_first_answer()
   Lives own_lives;
   Lives& lives;
   MemberTable table;

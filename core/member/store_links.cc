@@ -394,7 +394,8 @@ void StoreLinks::judge(const MemberRecord& record) {
     warn(store, LogCode::warning("leaf.store_outdated"),
          "node " + about.name + " runs release " + std::string(release_of_level(store.level)) +
              ", which serves no leaves, so its jobs do not run here; upgrade that node");
-  } else if (shared_.now - store.dial_from >= kWarnOfStoreAfter) {
+  } else if (shared_.now - store.dial_from >= kWarnOfStoreAfter &&
+             !shared_.may_still_answer(store.dial_from)) {
     warn(store, LogCode::warning("leaf.store_unreachable"),
          "cannot connect to node " + about.name + " at " +
              (store.has_answered ? "its data port, " + about.data_endpoint
@@ -403,6 +404,13 @@ void StoreLinks::judge(const MemberRecord& record) {
              "data directory, at the address that the node announces; if this leaf does, that node "
              "may be overloaded");
   }
+}
+
+bool StoreLinks::awaits_first_answer() const {
+  return !seeds_.is_judged() || std::ranges::any_of(stores_, [](const auto& one) {
+    const Store& store = one.second;
+    return !store.was_connected && store.reported <= MemberState::kSuspect && store.warning.empty();
+  });
 }
 
 void StoreLinks::warn(Store& store, LogCode code, const std::string& text) {

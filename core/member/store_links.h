@@ -42,6 +42,7 @@ class StoreLinks final {
   bool ready() const { return ready_; }
   BytesView advert(const NodeId& id) const;
   const LeafSeeds& seeds() const { return seeds_; }
+  bool awaits_first_answer() const;  // See Membership.
 
  private:
   // What the leaf knows about one incarnation of a store.

@@ -65,6 +65,8 @@ class Peer final : private NodePort {
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
   void on_job_awaits(job::RunId run, const JobId& awaited) { intake_.set_awaited(run, awaited); }
   void on_connecting(const Now& now, const NodeId& node) { node_.membership.link_connecting(now.mono, node); }
+  bool awaits_first_answer() const { return node_.membership.awaits_first_answer(); }
+  void set_time_to_connect(Nanos time) { node_.membership.set_time_to_connect(time); }
   void on_refused(const Now& now, const NodeId& node);  // its connection was redialled and refused
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()
@@ -81,7 +83,7 @@ class Peer final : private NodePort {
 
   // A call of this node's own program. Answered once by AnswerCall, at `deadline` at the latest; kNever: the answer
   // takes as long as the store does. Adds get an id here unless they bring one.
-  void ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind = DeadlineKind::kFixed);
+  void ask(const Now& now, CallNumber number, call::Any call, Deadline deadline);
   void forget_call(CallNumber number);
 
   job::ConsumerNumber add_consumer(const Now& now, job::ConsumerConfig config);

@@ -5,10 +5,10 @@
 
 namespace headrace {
 
-void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind) {
+void Peer::ask(const Now& now, CallNumber number, call::Any call, Deadline deadline) {
   at(now);
   follow_listening();
-  router_.ask(number, std::move(call), deadline, kind);
+  router_.ask(number, std::move(call), deadline);
 }
 
 void Peer::forget_call(CallNumber number) { router_.forget(number); }

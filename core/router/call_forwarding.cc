@@ -259,12 +259,19 @@ void CallRouter::repeat_adds() {
 // Copies that arrive and get no answer are no progress.
 bool CallRouter::makes_progress(const PendingCalls::Entry& call) const {
   constexpr unsigned kMostCopies = 3;
-  if (call.caller.deadline_kind == DeadlineKind::kFixed || call.waits) return false;
+  if (call.caller.has_fixed_deadline || call.waits) return false;
   if (call.state != PendingCalls::State::kAsked) return false;
   if (turn_.mono < call.advanced_at + 2 * Receipts::kStalledAfter) return true;
-  if (call.lane == wire::Lane::kData)
-    return call.copies <= kMostCopies && node_.receipts.advances(turn_.mono, call.asked_of) &&
+  if (call.lane == wire::Lane::kData) {
+    // The first receipt comes only after a whole piece, which a slow link takes long to carry.
+    const auto piece = std::min(call::bytes_of(*call.question), limits::kChunkBytes);
+    const Millis time_for_piece(static_cast<std::size_t>(Receipts::kStalledAfter.count()) * piece /
+                                limits::kChunkBytes);
+    const bool has_just_begun = turn_.mono < call.sent + time_for_piece;
+    return call.copies <= kMostCopies &&
+           (has_just_begun || node_.receipts.advances(turn_.mono, call.asked_of)) &&
            node_.receipts.is_in_transit(turn_.mono, call.asked_of, call.lane, call.sent);
+  }
   return payloads_.is_arriving(Bytes(call.asked_of.raw()), turn_.mono - Receipts::kStalledAfter);
 }
 

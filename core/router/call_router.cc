@@ -91,9 +91,10 @@ void CallRouter::open(StorePort* store, UsedSet::Start start) {
   routing_.open(store, std::move(start));
 }
 
-void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind) {
-  if (deadline == kNever) kind = DeadlineKind::kFromProgress;  // For the one that dispatch() sets.
-  begin({.call = number, .deadline_kind = kind}, std::move(call), deadline);
+void CallRouter::ask(CallNumber number, call::Any call, Deadline deadline) {
+  // dispatch() may give a call without a deadline one, which no user has chosen.
+  const bool is_fixed = deadline.is_fixed() && deadline.at() != kNever;
+  begin({.call = number, .has_fixed_deadline = is_fixed}, std::move(call), deadline.at());
 }
 
 void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then,

@@ -11,6 +11,7 @@
 #include <functional>
 #include <set>
 
+#include "core/base/deadline.h"
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
 #include "core/router/authorize.h"
@@ -34,7 +35,7 @@ class CallRouter final {
 
   // --- Calls that arrive.
   // A call of the node's own program.
-  void ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind);
+  void ask(CallNumber number, call::Any call, Deadline deadline);
   void forget(CallNumber number);  // Ends such a call without an answer.
   void on_client_gone(const Bytes& client);
   // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.

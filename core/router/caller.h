@@ -13,11 +13,6 @@ namespace headrace {
 // Names a call here.
 using Ticket = std::uint64_t;
 
-enum class DeadlineKind : std::uint8_t {
-  kFixed,         // The user has passed a timeout.
-  kFromProgress,  // The deadline is postponed while the call or its answer crosses a slow link.
-};
-
 struct Caller {
   enum class Kind : std::uint8_t { kProgram, kClient, kNode };
 
@@ -31,7 +26,7 @@ struct Caller {
   // verified, or the call is from this node's own program.
   IdentityPtr identity{};
   bool leaf = false;  // The node is a leaf of this store.
-  DeadlineKind deadline_kind = DeadlineKind::kFromProgress;
+  bool has_fixed_deadline = false;
 
   // Whether a result above `result_bytes` stays unread. No release has such a low limit of its own.
   bool skips_large_result() const { return result_bytes < limits::kResultInRow; }

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "core/event/registration/registration.h"
 #include "core/settings/settings_table.h"
 #include "headrace/limits/security.h"
@@ -92,11 +92,11 @@ Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> 
   if (!done) return fail(Code::kInvalid, "`done` is empty; give a function");
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  return connection_->call(connection_->request_for(control::add_of_one(std::move(*job)), timeout,
+  return connection_->call({control::add_of_one(std::move(*job)), connection_->deadline_for(timeout), {},
                             [done = std::move(done)](const Result<Answer>& answer) {
                               if (!answer) return done(fail(answer.error()));
                               done(std::get<Added>(*answer).ids.front());
-                            }));
+                            }});
 }
 
 Result<JobId> Client::add(JobSpec spec, Millis timeout) {
@@ -131,7 +131,7 @@ Result<void> Client::try_add_workflow(Workflow workflow, Completion<JobHandle> d
 }
 
 Result<void> Client::try_publish_durable(const DurableEvent& event, Completion<Stored> done, Millis timeout) {
-  return control::begin_call(done, [&] { return control::try_publish_durable(*connection_, event, timeout, std::move(done)); });
+  return control::begin_call(done, [&] { return control::try_publish_durable(*connection_, event, connection_->deadline_for(timeout), std::move(done)); });
 }
 
 Result<void> Client::request_async(std::string_view topic, const ParamSet& params, BytesView payload,
@@ -191,15 +191,16 @@ Subscription client::to_shared(ClientSubscription subscription) {
 }
 
 Result<ClientSubscription> Client::subscribe(std::string topic, OnOptions options, Millis timeout) {
-  return hear(to_subscription(std::move(topic), options), options, timeout);
+  return client::listen(*this, std::move(topic), options, false, connection_->deadline_for(timeout));
 }
 
 Result<ClientSubscription> Client::on(std::string topic, OnOptions options, Millis timeout) {
-  return hear(to_wanted(std::move(topic), options), options, timeout);
+  return client::listen(*this, std::move(topic), options, true, connection_->deadline_for(timeout));
 }
 
-Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& options,
-                                        Millis timeout) {
+Result<ClientSubscription> client::listen(Client& client, std::string topic, const OnOptions& options, bool claims,
+                                          Deadline deadline) {
+  auto wanted = claims ? to_wanted(std::move(topic), options) : to_subscription(std::move(topic), options);
   if (!wanted) return fail(wanted.error());
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
   if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
@@ -209,10 +210,11 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
                 "a client cannot use `evaluate`; use `where` or a named evaluator, or filter the "
                 "events that next() returns");
   }
-  const auto number = connection_->new_subscription();
-  auto queue = connection_->subscribe(number, std::move(*wanted), timeout);
+  const auto& connection = connection_of(client);
+  const auto number = connection->new_subscription();
+  auto queue = connection->subscribe(number, std::move(*wanted), deadline);
   if (!queue) return fail(queue.error());
-  return ClientSubscription(connection_, number, std::move(*queue));
+  return ClientSubscription(connection, number, std::move(*queue));
 }
 
 Result<std::vector<Member>> Client::members(Millis timeout) {

@@ -110,16 +110,9 @@ Error Connection::no_room() const {
                            " has answered none of the calls in progress in the time given: try again later"};
 }
 
-Request Connection::request_for(call::Any call, Millis timeout, Request::Done done) const {
-  Request request{std::move(call), answered_by(timeout), {}, std::move(done)};
-  if (is_from_progress(timeout_for(timeout)))
-    request.after_progress = std::min(time_to_answer(timeout), kLongestTimeout);
-  return request;
-}
-
 Result<void> Connection::call(Request request) {
   // Only the client's thread makes room, so a callback on that thread must not wait.
-  const auto deadline = thread_id_.load() == std::this_thread::get_id() ? MonoTime{} : request.deadline;
+  const auto deadline = thread_id_.load() == std::this_thread::get_id() ? MonoTime{} : request.deadline.at();
   request.joins = true;
   const auto begun = begin(std::move(request), deadline);
   if (!begun) return fail(begun.error());
@@ -134,12 +127,11 @@ Result<std::optional<Begun>> Connection::begin(Request request, MonoTime room_de
   const auto bytes = call::bytes_of(request.call);
   std::unique_lock lock(mutex_);
   const auto free = [&] { return closing_ || session_.has_room(bytes); };
-  const bool waits_until_deadline = room_deadline == request.deadline;
+  Deadline room = room_deadline == request.deadline.at() ? request.deadline : room_deadline;
   while (!free()) {
-    if (waits_until_deadline && session_.sent_at() != MonoTime{})
-      room_deadline = std::max(room_deadline, session_.sent_at() + request.after_progress);
+    if (session_.sent_at() != MonoTime{}) room.on_progress(session_.sent_at());
     // wait_until(max) would overflow inside.
-    const auto until = std::min(room_deadline, end_of(kLongestTimeout));
+    const auto until = std::min(room.at(), end_of(kLongestTimeout));
     if (until <= runtime::mono_now()) return std::nullopt;
     if (!runtime::wait_until(calls_changed_, lock, until, free) && runtime::mono_now() < until)
       return std::nullopt;  // The wait was interrupted.
@@ -190,15 +182,15 @@ void Connection::forget(std::uint64_t number) {
   channel_.wake();
 }
 
-Result<void> Connection::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+Result<void> Connection::begin_ask(call::Any call, Deadline deadline, MonoTime room_deadline,
                                    Then<Answer> done, const std::stop_token& given_up) {
-  const auto begun = begin_stoppable(request_for(std::move(call), timeout, std::move(done)), room_deadline, given_up);
+  const auto begun = begin_stoppable({std::move(call), deadline, {}, std::move(done)}, room_deadline, given_up);
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : fail(no_room());
 }
 
-Result<bool> Connection::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
-  return start(request_for(std::move(call), timeout), std::move(done), {}, {});
+Result<bool> Connection::try_ask(call::Any call, Deadline deadline, Then<Answer> done) {
+  return start({std::move(call), deadline}, std::move(done), {}, {});
 }
 
 Result<Answer> Connection::ask(Request request) {
@@ -206,7 +198,7 @@ Result<Answer> Connection::ask(Request request) {
   const auto promise = std::make_shared<std::promise<Result<Answer>>>();
   auto answer = promise->get_future();
   request.done = [promise](Result<Answer> given) { promise->set_value(std::move(given)); };
-  const auto deadline = request.deadline;
+  const auto deadline = request.deadline.at();
   const bool changes = call::changes(request.call);
   const auto begun = begin(std::move(request), deadline);
   if (!begun) return fail(begun.error());
@@ -223,13 +215,13 @@ void Connection::warn(LogCode code, const std::string& text) {
     std::fputs(("headrace: warning: " + text + '\n').c_str(), stderr);
 }
 
-Result<Answer> Connection::ask(call::Any call, Millis timeout) {
-  return ask(request_for(std::move(call), timeout));
+Result<Answer> Connection::ask(call::Any call, Deadline deadline) {
+  return ask(Request{std::move(call), deadline});
 }
 
 Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
                                                           Wanted wanted,
-                                                          Millis timeout) {
+                                                          Deadline deadline) {
   if (!is_ours()) return fail(parents());
   auto queue =
       std::make_shared<EventQueue>(wanted.overflow, wanted.queue.value_or(0));
@@ -239,7 +231,7 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
     queues_.emplace(number, queue);
     if (wanted.count) events_left_[number] = *wanted.count;
   }
-  const auto answer = ask(call::Subscribe{number, std::move(wanted)}, timeout);
+  const auto answer = ask(call::Subscribe{number, std::move(wanted)}, deadline);
   if (answer) return queue;
   unsubscribe(number);
   return fail(answer.error());

@@ -65,30 +65,23 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // The endpoint that is in use, or that was used last.
   const transport::Endpoint& node() const { return dialing_.nodes[at_]; }
 
-  // Applies from_progress() to each timeout, for a command whose user has chosen none. Call it before
-  // the first call. It does not affect the timeouts of wait() and request().
-  void mark_all_timeouts() { marks_timeouts_ = true; }
-  Millis timeout_for(Millis timeout) const override {
-    return marks_timeouts_ ? from_progress(time_to_answer(timeout)) : timeout;
-  }
   void warn(LogCode code, const std::string& text) override;  // Leaves out an immediate repeat.
   // Replaces standard error for warn(). `log` runs on any thread, and returns false if it cannot log.
   void set_log(bool (*log)(LogCode code, const std::string& text)) { log_ = log; }
   // When the backlog of calls last advanced.
   MonoTime sent_at();
-  Request request_for(call::Any call, Millis timeout, Request::Done done = {}) const;
 
   // Waits for a place, up to the deadline. After an error `done` is not called; else it will be,
   // once.
   Result<void> call(Request request);
   // call(), and waits for its end.
   Result<Answer> ask(Request request);
-  Result<Answer> ask(call::Any call, Millis timeout) override;
-  Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+  Result<Answer> ask(call::Any call, Deadline deadline) override;
+  Result<void> begin_ask(call::Any call, Deadline deadline, MonoTime room_deadline,
                          Then<Answer> done, const std::stop_token& given_up) override;
 
   // The callbacks of these functions run on the CallbackThread.
-  Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
+  Result<bool> try_ask(call::Any call, Deadline deadline, Then<Answer> done) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
                           MonoTime deadline, std::stop_token given_up) override;
@@ -102,7 +95,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<Published> publish(const OutgoingEvent& event);
 
   Result<std::shared_ptr<EventQueue>> subscribe(std::uint64_t number, Wanted wanted,
-                                                Millis timeout);
+                                                Deadline deadline);
   void unsubscribe(std::uint64_t number);
   std::uint64_t new_subscription() { return ++last_subscription_; }
 
@@ -184,7 +177,6 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::atomic<bool (*)(LogCode, const std::string&)> log_{nullptr};
   std::atomic<std::size_t> last_warning_{0};  // A hash of its text.
   Greeting first_;
-  bool marks_timeouts_ = false;
   // The endpoints that a pairing has saved for the credential, and their file, as open() read them.
   std::string saved_endpoints_, saved_in_;
   const unsigned forks_ = transport::forks();

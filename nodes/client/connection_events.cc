@@ -30,12 +30,13 @@ Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   auto headers = encode_headers(event.options.headers);
   if (!headers) return fail(headers.error());
   const auto timeout = std::clamp(event.timeout, Millis{0}, kLongestTimeout);
-  Request request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
-                                timeout, std::move(*headers), answers, event.options.retain},
-                  end_of(timeout) + kAnswerTime, timeout};
   // The timeout of a publish limits the wait for subscribers, which begins at the node.
-  if (answers == Answers::kNone) request.after_progress = timeout + kAnswerTime;
-  return request;
+  const auto deadline = answers == Answers::kNone
+                            ? runtime::transfer_deadline(timeout + kAnswerTime)
+                            : runtime::fixed_deadline(timeout + kAnswerTime);
+  return Request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
+                               timeout, std::move(*headers), answers, event.options.retain},
+                 deadline, timeout};
 }
 
 // Decodes the answer of the node's event plane.

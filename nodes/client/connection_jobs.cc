@@ -3,7 +3,7 @@
 #include <thread>
 #include <utility>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "headrace/limits/clients.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/failing_jobs.h"
@@ -23,11 +23,10 @@ constexpr std::size_t kMostWaits = limits::kClientCalls / 4 * 3;
 }  // namespace
 
 Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
-  const auto deadline = end_of(kAddTimeout);
-  const auto begun = start({.call = control::add_of_one(std::move(job)),
-                            .deadline = deadline,
-                            .after_progress = kAddTimeout},
-                           control::with_handle(weak_from_this(), std::move(done)), deadline, {});
+  const Deadline deadline = runtime::transfer_deadline(kAddTimeout);
+  const auto begun =
+      start({control::add_of_one(std::move(job)), deadline},
+            control::with_handle(weak_from_this(), std::move(done)), deadline.at(), {});
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : fail(no_room());
 }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "core/base/answer_time.h"
 #include "headrace/time.h"
 #include "nodes/threads/clock.h"
 
@@ -16,7 +15,5 @@ inline constexpr Millis kAnswerTime{5000};  // for a node to answer after a call
 inline MonoTime end_of(Millis timeout) {
   return runtime::mono_now() + std::clamp(timeout, Millis{0}, kLongestTimeout);
 }
-// Of a call that waits for an answer only.
-inline MonoTime answered_by(Millis timeout) { return end_of(time_to_answer(timeout)); }
 
 }  // namespace headrace::client

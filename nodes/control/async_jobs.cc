@@ -31,20 +31,23 @@ Then<T> unless_stopped(Then<T> done, const std::stop_token& stop) {
 
 Result<void> Jobs::try_add(JobSpec spec, Completion<JobHandle> done, Millis timeout) {
   return begin_at(lock_target(), done, [&](const auto& target) {
-    return control::try_add(target, std::move(spec), timeout, std::move(done));
+    return control::try_add(target, std::move(spec), target->deadline_for(timeout),
+                            std::move(done));
   });
 }
 
 Result<void> Jobs::try_add_many(std::vector<JobSpec> specs, Completion<std::vector<JobHandle>> done,
                                 Millis timeout) {
   return begin_at(lock_target(), done, [&](const auto& target) {
-    return control::try_add_many(target, std::move(specs), timeout, std::move(done));
+    return control::try_add_many(target, std::move(specs), target->deadline_for(timeout),
+                                 std::move(done));
   });
 }
 
 Result<void> Jobs::try_add_workflow(Workflow workflow, Completion<JobHandle> done, Millis timeout) {
   return begin_at(lock_target(), done, [&](const auto& target) {
-    return control::try_add_workflow(target, std::move(workflow), timeout, std::move(done));
+    return control::try_add_workflow(target, std::move(workflow), target->deadline_for(timeout),
+                                     std::move(done));
   });
 }
 
@@ -54,13 +57,13 @@ Result<void> Jobs::try_handle(JobId id, Completion<JobHandle> done, Millis timeo
                   done = std::move(done)](const Result<JobInfo>& job) {
       job ? done(JobHandle(weak.lock(), id, job->level)) : done(fail(job.error()));
     };
-    return control::try_get(*target, id, timeout, std::move(found));
+    return control::try_get(*target, id, target->deadline_for(timeout), std::move(found));
   });
 }
 
 Result<void> JobHandle::try_info(Completion<JobInfo> done, Millis timeout) const {
   return begin_at(target_, done, [&](const auto& target) {
-    return control::try_get(*target, id_, timeout, std::move(done));
+    return control::try_get(*target, id_, target->deadline_for(timeout), std::move(done));
   });
 }
 

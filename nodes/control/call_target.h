@@ -14,6 +14,7 @@
 
 #include "core/base/log.h"
 #include "core/call/calls.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace {
 
@@ -39,15 +40,15 @@ class CallTarget {
   CallTarget();
   virtual ~CallTarget() = default;
   // Blocks until the call is answered or fails. Any thread.
-  virtual Result<Answer> ask(call::Any call, Millis timeout) = 0;
+  virtual Result<Answer> ask(call::Any call, Deadline deadline) = 0;
   // Like ask(), but never blocks. Returns false if too many calls are in progress. `done` is called
   // only if the function returns true.
-  virtual Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
+  virtual Result<bool> try_ask(call::Any call, Deadline deadline, Then<Answer> done) = 0;
   // Like ask(), but waits only while too many calls are in progress, up to `room_deadline`. Unless the
   // function fails, `done` is called once. `done` must be short, because it runs on the target's own
   // thread. So the answer does not wait for the program's callbacks, which may all be busy.
   // After a stop, `done` gets kClosed. Pass `given_up` only with a call that only reads.
-  virtual Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+  virtual Result<void> begin_ask(call::Any call, Deadline deadline, MonoTime room_deadline,
                                  Then<Answer> done, const std::stop_token& given_up = {}) = 0;
 
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::try_wait().
@@ -69,8 +70,14 @@ class CallTarget {
   virtual bool is_node() const { return false; }
   // Passes a warning about a call to the node's log. A client has no log, and uses standard error.
   virtual void warn(LogCode /*code*/, const std::string& /*text*/) {}
-  // The timeout that a call gets. The target may mark it with from_progress().
-  virtual Millis timeout_for(Millis timeout) const { return timeout; }
+  // The deadline of a call that begins now, for the timeout of a public function.
+  Deadline deadline_for(Millis timeout) const {
+    return counts_from_progress_ ? runtime::transfer_deadline(timeout)
+                                 : runtime::fixed_deadline(timeout);
+  }
+  // For a command whose user has chosen no timeout. Call it before the first call. It does not
+  // affect the timeouts of wait() and request().
+  void count_timeouts_from_progress() { counts_from_progress_ = true; }
   // Returns the event's own ID, or a new ID. New IDs count up, so that a node can store them
   // compactly.
   EventId id_of(const DurableEvent& event) {
@@ -84,15 +91,20 @@ class CallTarget {
   } failure_warnings;
 
  private:
+  bool counts_from_progress_ = false;
   EventId first_event_;
   std::atomic<std::uint64_t> events_{0};
 };
 
 template <typename Call>
-Result<typename Call::Answer> ask(CallTarget& target, Call call, Millis timeout) {
-  auto answer = target.ask(call::Any(std::move(call)), timeout);
+Result<typename Call::Answer> ask(CallTarget& target, Call call, Deadline deadline) {
+  auto answer = target.ask(call::Any(std::move(call)), deadline);
   if (!answer) return fail(answer.error());
   return std::get<typename Call::Answer>(std::move(*answer));
+}
+template <typename Call>
+Result<typename Call::Answer> ask(CallTarget& target, Call call, Millis timeout) {
+  return ask(target, std::move(call), target.deadline_for(timeout));
 }
 
 namespace control {

@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/threads/interrupt.h"
 
@@ -57,7 +57,7 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool 
     const auto left = std::min(round_timeout(), std::chrono::ceil<Millis>(round_->deadline - now));
     const auto given_up = call::only_reads(call) ? round_->given_up.get_token() : std::stop_token{};
     auto sent = target->begin_ask(
-        std::move(call), left, may_block ? round_->deadline : now,
+        std::move(call), target->deadline_for(left), may_block ? round_->deadline : now,
         [round = round_, index](Result<Answer> answer) { round->record(index, std::move(answer)); },
         given_up);
     if (!sent && !may_block && sent.error().code == Code::kTimeout) sent.error().code = Code::kFull;
@@ -72,7 +72,7 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool 
 Result<Answer> FanOut::ask_alone(call::Any call) {
   const auto target = line_.target.lock();
   if (!target) return fail(Code::kClosed, "the node is closed");
-  return target->ask(std::move(call), line_.timeout);
+  return target->ask(std::move(call), target->deadline_for(line_.timeout));
 }
 
 MonoTime FanOut::now() const { return runtime::mono_now(); }
@@ -88,7 +88,7 @@ void FanOut::wait() {
   bool target_decides = false;
   if (const auto target = line_.target.lock())
     target_decides =
-        kind_ == Timeout::kLikeCall && is_from_progress(target->timeout_for(round_timeout()));
+        kind_ == Timeout::kLikeCall && !target->deadline_for(round_timeout()).is_fixed();
   while (const auto round = std::exchange(round_, nullptr)) {
     const MonoTime until = round->deadline == kNever || target_decides
                                ? kNever

@@ -5,7 +5,7 @@
 #include <map>
 #include <thread>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "core/base/utf8.h"
 #include "core/control/bulk_change.h"
 #include "core/control/page_changer.h"
@@ -71,7 +71,7 @@ bool applies_to(const JobInfo& job, const control::ChangeOptions& options) {
 Error stop_without_root(FanOut& ask, const JobId& id, const control::ChangeOptions& options,
                         const Error& why) {
   const JobFilter filter{.limit = 1, .tag = workflow_tag(id), .everywhere = true};
-  const auto page = JobControl(ask.line().target).search(filter, kLeastAnswerTime);
+  const auto page = JobControl(ask.line().target).search(filter, time_to_answer({}));
   if (!page || page->jobs.empty()) return why;
   control::WorkflowStops stops(ask, options);
   if (!stops.add_tag(filter, {page->jobs.front().owner}) || !stops.contains(id)) return why;

@@ -1,13 +1,10 @@
 #include "headrace/part_reader.h"
 
 #include <algorithm>
-#include <thread>
 
-#include "core/base/answer_time.h"
 #include "core/call/fields.h"
 #include "nodes/control/call_target.h"
-#include "nodes/threads/clock.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace {
 namespace {
@@ -29,42 +26,43 @@ Result<JobPart> to_job_part(PartOutcome outcome) {
 }
 
 // An owner that restarts should not cost the parent an attempt.
-Result<Bytes> ask_for_parts(control::Line ask, const call::ReadParts& read) {
-  constexpr Millis kPause{100};
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), length_of(ask.timeout));
-  for (;; std::this_thread::sleep_for(kPause)) {
-    auto body = ask(read);
-    const auto left = deadline - runtime::mono_now();
-    if (body || body.error().code != Code::kUnreachable || left <= kPause || runtime::interrupted())
-      return body;
-    if (is_from_progress(ask.timeout)) continue;
-    ask.timeout = std::min(ask.timeout, std::chrono::ceil<Millis>(left));
+Result<Bytes> ask_for_parts(const std::weak_ptr<CallTarget>& weak, const call::ReadParts& read,
+                            Deadline deadline) {
+  for (runtime::Poll poll(Millis{100}, deadline.at());;) {
+    const auto target = weak.lock();
+    if (!target) return fail(Code::kClosed, "the node is closed");
+    auto body = ask(*target, read,
+                    deadline.is_fixed() ? runtime::fixed_deadline(poll.left())
+                                        : runtime::transfer_deadline(deadline.patience()));
+    if (body || body.error().code != Code::kUnreachable || !poll.pause()) return body;
   }
-}
-
-Result<call::ReadParts::Page> read_part_page(const control::Line& ask,
-                                             const call::ReadParts& read) {
-  const auto body = ask_for_parts(ask, read);
-  if (!body) return fail(body.error());
-  call::ReadParts::Page page;
-  if (!call::from_bytes(*body, page) || page.next <= read.from)
-    return fail(Code::kProtocol, "the owner's list of parts is malformed");
-  return page;
 }
 
 }  // namespace
 
 Result<PartPage> PartReader::page(std::size_t from, Millis timeout) const {
-  PartPage page{.total = size()};
-  if (from >= size()) return page;
-  call::ReadParts call{parent_.owner, parent_.number, static_cast<std::uint32_t>(from)};
-  call.for_run = parent_.complete;
-  auto answer = read_part_page({target_, timeout}, call);
-  if (!answer) return fail(answer.error());
-  call::ReadParts::Page& read = *answer;
-  if (parent_.complete && (read.total != size() || read.outcomes.size() != read.next - from))
+  const auto target = target_.lock();
+  Deadline deadline = target ? target->deadline_for(timeout) : Deadline();
+  // The wait for an offline owner ends at the timeout, even if that is less than a second.
+  if (deadline.is_fixed()) deadline = deadline_after(runtime::mono_now(), timeout);
+  return control::read_parts(*this, from, deadline);
+}
+
+Result<PartPage> control::read_parts(const PartReader& reader, std::size_t from,
+                                     Deadline deadline) {
+  const PartReader::Parent& parent = reader.parent_;
+  PartPage page{.total = parent.parts};
+  if (from >= parent.parts) return page;
+  call::ReadParts call{parent.owner, parent.number, static_cast<std::uint32_t>(from)};
+  call.for_run = parent.complete;
+  const auto body = ask_for_parts(reader.target_, call, deadline);
+  if (!body) return fail(body.error());
+  call::ReadParts::Page read;
+  if (!call::from_bytes(*body, read) || read.next <= from)
+    return fail(Code::kProtocol, "the owner's list of parts is malformed");
+  if (parent.complete && (read.total != parent.parts || read.outcomes.size() != read.next - from))
     return fail(Code::kNotFound, "the job's store no longer has the outcomes of all its parts");
-  if (read.next < size()) page.next = read.next;
+  if (read.next < parent.parts) page.next = read.next;
   page.parts.reserve(read.outcomes.size());
   for (PartOutcome& outcome : read.outcomes) {
     auto part = to_job_part(std::move(outcome));

@@ -37,8 +37,9 @@ Result<Stored> to_stored(const Result<Answer>& answer, const EventId& id) {
 
 Result<Stored> publish_durable(CallTarget& target, const DurableEvent& event, Millis timeout) {
   const EventId id = target.id_of(event);
-  return to_call(event, id).and_then(
-      [&](call::Transact call) { return to_stored(target.ask(std::move(call), timeout), id); });
+  return to_call(event, id).and_then([&](call::Transact call) {
+    return to_stored(target.ask(std::move(call), target.deadline_for(timeout)), id);
+  });
 }
 
 Result<WorkflowCall> to_call(Workflow workflow) {
@@ -65,14 +66,19 @@ Result<JobHandle> to_root_handle(std::shared_ptr<CallTarget> target, const Resul
                   answer.error().message + ")");
 }
 
+Result<JobHandle> add_workflow(const std::shared_ptr<CallTarget>& target, Workflow workflow,
+                               Deadline deadline) {
+  auto made = to_call(std::move(workflow));
+  if (!made) return fail(made.error());
+  return to_root_handle(target, target->ask(std::move(made->call), deadline), made->root);
+}
+
 }  // namespace control
 
 Result<JobHandle> Jobs::add_workflow(Workflow workflow, Millis timeout) {
   const auto target = lock_target();
   if (!target) return fail(Code::kClosed, "the node is closed");
-  auto made = control::to_call(std::move(workflow));
-  if (!made) return fail(made.error());
-  return control::to_root_handle(target, target->ask(std::move(made->call), timeout), made->root);
+  return control::add_workflow(target, std::move(workflow), target->deadline_for(timeout));
 }
 
 Result<Transaction> Transaction::begin(std::weak_ptr<CallTarget> target) {
@@ -136,15 +142,23 @@ Result<JobId> Transaction::add_workflow(Workflow workflow) {
 }
 
 Result<Committed> Transaction::commit(Millis timeout) {
-  ended_ = true;
-  detach();
-  if (!good_) return fail(good_.error());
-  if (committed_ || items_.empty()) return committed_.value_or(Committed{});
-  auto done = control::Line{
-      target_, timeout}(call::Transact{std::exchange(repeat_, true), Level::kDisk, items_});
+  const auto target = target_.lock();
+  return control::commit(*this, target ? target->deadline_for(timeout) : Deadline());
+}
+
+Result<Committed> control::commit(Transaction& all, Deadline deadline) {
+  all.ended_ = true;
+  all.detach();
+  if (!all.good_) return fail(all.good_.error());
+  if (all.committed_ || all.items_.empty()) return all.committed_.value_or(Committed{});
+  const auto target = all.target_.lock();
+  if (!target) return fail(Code::kClosed, "the node is closed");
+  auto done =
+      ask(*target, call::Transact{std::exchange(all.repeat_, true), Level::kDisk, all.items_},
+          deadline);
   if (done) {
-    committed_ = *done;
-    Bytes().swap(items_);
+    all.committed_ = *done;
+    Bytes().swap(all.items_);
   }
   return done;
 }

@@ -17,5 +17,7 @@ struct WorkflowCall {
 Result<WorkflowCall> to_call(Workflow workflow);
 Result<JobHandle> to_root_handle(std::shared_ptr<CallTarget> target, const Result<Answer>& answer,
                                  const JobId& root);
+Result<JobHandle> add_workflow(const std::shared_ptr<CallTarget>& target, Workflow workflow,
+                               Deadline deadline);
 
 }  // namespace headrace::control

@@ -7,48 +7,25 @@
 
 namespace headrace::control {
 
-call::AddJobs add_of_one(NewJob job) {
-  call::AddJobs add{job.id.has_value()};  // With an ID from the caller, this may be a repetition.
-  add.jobs.push_back(std::move(job));
-  return add;
-}
-
-Then<Answer> with_handle(std::weak_ptr<CallTarget> target, Then<JobHandle> done) {
-  return [target = std::move(target), done = std::move(done)](const Result<Answer>& answer) {
-    if (!answer) return done(fail(answer.error()));
-    const auto& added = std::get<Added>(*answer);
-    done(JobHandle(target.lock(), added.ids.front(), added.level, added.existed(0)));
-  };
-}
-
-std::vector<JobHandle> to_handles(const std::shared_ptr<CallTarget>& target, const Added& added) {
-  std::vector<JobHandle> handles;
-  handles.reserve(added.ids.size());
-  for (const auto& id : added.ids) {
-    handles.emplace_back(target, id, added.level, added.existed(handles.size()));
-  }
-  return handles;
-}
-
-Result<bool> try_add(const std::shared_ptr<CallTarget>& target, JobSpec spec, Millis timeout,
+Result<bool> try_add(const std::shared_ptr<CallTarget>& target, JobSpec spec, Deadline deadline,
                      Then<JobHandle> done) {
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  return target->try_ask(add_of_one(std::move(*job)), timeout,
+  return target->try_ask(add_of_one(std::move(*job)), deadline,
                          with_handle(target, std::move(done)));
 }
 
 Result<bool> try_add_many(const std::shared_ptr<CallTarget>& target, std::vector<JobSpec> specs,
-                          Millis timeout, Then<std::vector<JobHandle>> done) {
+                          Deadline deadline, Then<std::vector<JobHandle>> done) {
   if (specs.empty()) {  // Any cheap call lets `done` run on its usual thread.
     return target->try_ask(
-        call::ListMembers{}, timeout,
+        call::ListMembers{}, deadline,
         [done = std::move(done)](const Result<Answer>&) { done(std::vector<JobHandle>()); });
   }
   auto add = call::add_of(std::move(specs));
   if (!add) return fail(add.error());
   return target->try_ask(
-      std::move(*add), timeout,
+      std::move(*add), deadline,
       [weak = std::weak_ptr(target), done = std::move(done)](const Result<Answer>& answer) {
         if (!answer) return done(fail(answer.error()));
         done(to_handles(weak.lock(), std::get<Added>(*answer)));
@@ -56,29 +33,30 @@ Result<bool> try_add_many(const std::shared_ptr<CallTarget>& target, std::vector
 }
 
 Result<bool> try_add_workflow(const std::shared_ptr<CallTarget>& target, Workflow workflow,
-                              Millis timeout, Then<JobHandle> done) {
+                              Deadline deadline, Then<JobHandle> done) {
   auto made = to_call(std::move(workflow));
   if (!made) return fail(made.error());
   return target->try_ask(
-      std::move(made->call), timeout,
+      std::move(made->call), deadline,
       [weak = std::weak_ptr(target), root = made->root, done = std::move(done)](
           const Result<Answer>& answer) { done(to_root_handle(weak.lock(), answer, root)); });
 }
 
-Result<bool> try_get(CallTarget& target, JobId id, Millis timeout, Then<JobInfo> done) {
-  return target.try_ask(call::GetJob{id}, timeout, [done = std::move(done)](Result<Answer> answer) {
-    if (!answer) return done(fail(answer.error()));
-    done(std::get<JobInfo>(std::move(*answer)));
-  });
+Result<bool> try_get(CallTarget& target, JobId id, Deadline deadline, Then<JobInfo> done) {
+  return target.try_ask(call::GetJob{id}, deadline,
+                        [done = std::move(done)](Result<Answer> answer) {
+                          if (!answer) return done(fail(answer.error()));
+                          done(std::get<JobInfo>(std::move(*answer)));
+                        });
 }
 
-Result<bool> try_publish_durable(CallTarget& target, const DurableEvent& event, Millis timeout,
+Result<bool> try_publish_durable(CallTarget& target, const DurableEvent& event, Deadline deadline,
                                  Then<Stored> done) {
   const EventId id = target.id_of(event);
   auto transact = to_call(event, id);
   if (!transact) return fail(transact.error());
   return target.try_ask(
-      std::move(*transact), timeout,
+      std::move(*transact), deadline,
       [id, done = std::move(done)](const Result<Answer>& answer) { done(to_stored(answer, id)); });
 }
 

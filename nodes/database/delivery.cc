@@ -4,14 +4,13 @@
 #include <set>
 
 #include "core/base/utf8.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::database {
 namespace {
 
 constexpr Millis kToMeetOthers{2'000};  // Other nodes may know a queue that this node does not.
 constexpr Millis kAskOthersAgain{100};
-constexpr Millis kLeastCommitTime{1'000};
 constexpr Millis kReportEvery{60'000};
 
 const DurableEvent* event_of(const Row& row) {
@@ -103,7 +102,7 @@ Result<Committed> Delivery::store_in_new_queues(const Row& row, const Error& ref
   const auto names = queues_named_by(row);
   if (names.empty() || !node_.wait_ready(Millis{0})) return fail(refusal);
   for (const std::string& name : names) {
-    const auto created = node_.queues().declare(name, {}, false, kLeastCommitTime);
+    const auto created = node_.queues().declare(name, {}, false, Millis{0});
     if (created) continue;
     const Code code = created.error().code;
     const bool lasts = code == Code::kInvalid || code == Code::kFull || code == Code::kForbidden;
@@ -114,11 +113,10 @@ Result<Committed> Delivery::store_in_new_queues(const Row& row, const Error& ref
 
 // Tries again while a queue or a registration is unknown, because another node may know it.
 Result<Committed> Delivery::store_patiently(std::span<const Row> rows, MonoTime until) {
-  auto done = store(rows);
-  while (is_not_found(done) && runtime::mono_now() < until && !stop_.stop_requested()) {
-    std::this_thread::sleep_for(kAskOthersAgain);
-    done = store(rows);
-  }
+  Result<Committed> done;
+  runtime::Poll(kAskOthersAgain, until).until([&] {
+    return !is_not_found(done = store(rows)) || stop_.stop_requested();
+  });
   return done;
 }
 
@@ -139,7 +137,7 @@ Result<Committed> Delivery::store(std::span<const Row> rows) {
     }
   }
   return watchdog_.watch("its node to store a batch", -1, [&] {
-    return all->commit(std::max(options_.lease / 2, kLeastCommitTime));
+    return control::commit(*all, runtime::transfer_deadline(options_.lease / 2));
   });
 }
 

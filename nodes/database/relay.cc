@@ -1,9 +1,11 @@
 #include "nodes/database/relay.h"
 
 #include <algorithm>
+#include <future>
 #include <thread>
 
 #include "core/base/metric_list.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/database/delays.h"
@@ -28,8 +30,9 @@ using runtime::mono_now;
 constexpr Millis kLook{50};         // Between checks for a stop, or of another node's lease.
 constexpr Millis kFirstRetry{100};  // Doubles up to kLastRetry or a quarter of the lease.
 constexpr Millis kLastRetry{2'500};
-constexpr Millis kForStandby{250};  // Time for a standby relay to find a released lease.
-constexpr Millis kHeldLong{5'000};  // A longer wait for an open transaction is logged.
+constexpr Millis kForStandby{250};        // Time for a standby relay to find a released lease.
+constexpr Millis kHeldLong{5'000};        // A longer wait for an open transaction is logged.
+constexpr Millis kBatchAfterStop{3'000};  // Less than a daemon waits for its relays.
 constexpr Millis kForJoining{3'000};
 constexpr Millis kDelayedLong{2'000};   // A longer delay of one destination is logged.
 constexpr Millis kPurgeEvery{60'000};   // The longest interval between two purges.
@@ -99,7 +102,8 @@ class Relay final {
   Result<Pass> pass_by_destination();
   Result<Pass> scan(Seq from);
   Result<void> mark_before(const Batch& batch);
-  Result<void> deliver(const Batch& batch);
+  Result<void> deliver(const Batch& batch, Result<void>& taken,
+                       const std::function<Result<void>()>& meanwhile = {});
   bool delays_only_destination(const Error& error) const {
     return options_.order == RelayOrder::kDestination &&
            (error.code == Code::kFull || error.code == Code::kNotFound);
@@ -306,7 +310,8 @@ Result<Pass> Relay::scan(Seq from) {
     const auto claimed = mark_before(*batch).and_then([&] { return claim(from); });
     if (claimed != Lease::Claim::kKept) return claimed.map([](auto) { return Pass{Left::kMore}; });
     const auto before = unmarked_.size();
-    const auto taken = deliver(*batch);
+    Result<void> taken;
+    if (auto kept = deliver(*batch, taken); !kept) return fail(kept.error());
     relayed = unmarked_.size() - before;
     if (!taken) {
       const Row& refused = batch->rows.at(relayed);
@@ -358,32 +363,57 @@ Result<void> Relay::mark_before(const Batch& batch) {
   return std::ranges::any_of(unmarked_.keys(), passed) ? mark() : Result<void>{};
 }
 
-Result<void> Relay::deliver(const Batch& batch) {
+// Sets `taken` to the node's answer, and returns any error of the database. Over a slow link a batch
+// can take longer than the lease. So a second thread waits for the node, and this thread, which
+// alone may use the connection, runs `meanwhile` and then renews the lease.
+Result<void> Relay::deliver(const Batch& batch, Result<void>& taken,
+                            const std::function<Result<void>()>& meanwhile) {
   const auto began = mono_now();
   const auto before = unmarked_.size();
-  auto taken = delivery_.deliver(batch.rows, unmarked_);
+  std::stop_source abandoned;
+  std::packaged_task<Result<void>()> task([&] {
+    runtime::interrupt_by(abandoned.get_token());
+    return delivery_.deliver(batch.rows, unmarked_);
+  });
+  auto answer = task.get_future();
+  auto helper = transport::start_thread("hr-relay", std::ref(task));
+  if (!helper) return fail(helper.error());
+  auto kept = meanwhile ? meanwhile() : Result<void>{};
+  runtime::let_go_to_wait();
+  for (MonoTime stop_by = kNever; answer.wait_for(kLook) != std::future_status::ready;) {
+    const auto now = mono_now();
+    // An abandoned batch is sent again later, so a stop first gives the batch time to finish.
+    if (stop_.stop_requested()) stop_by = std::min<MonoTime>(stop_by, now + kBatchAfterStop);
+    if (now >= stop_by || runtime::interrupted()) abandoned.request_stop();
+    if (kept) kept = asked(lease_.renew_early(*connection_, now));
+  }
+  helper->join();
+  taken = answer.get();
+  if (!taken && abandoned.stop_requested()) {
+    options_.note(LogCode::warning("relay.rows_unmarked"),
+                  "the relay stops before its node has confirmed " +
+                      count_of(batch.rows.size() + before - unmarked_.size(), "row") +
+                      ", which will be relayed again");
+  }
   if (taken || unmarked_.size() > before) refused_since_.reset();
   if (!taken && !refused_since_) refused_since_ = began;
-  return taken;
+  return kept;
 }
 
 // While the node stores one batch of a backlog, the next is read.
 Result<void> Relay::relay(Batch& batch) {
   if (auto marked = mark_before(batch); !marked) return marked;
-  Result<void> taken;
-  const auto hand = [&] { taken = deliver(batch); };
-  Result<Batch> next;
-  if (batch.more) {
-    auto known = unmarked_.keys();
+  auto known = batch.more ? unmarked_.keys() : std::vector<RowKey>();
+  Batch next;
+  const auto read_ahead = [&]() -> Result<void> {
+    if (!batch.more) return {};
     for (const Row& row : batch.rows) known.push_back(row.key);
-    auto helper = transport::start_thread("hr-relay", hand);
-    if (!helper) return fail(helper.error());
-    next = asked(reader(std::move(known)).batch(options_.batch));
-    helper->join();
-  } else {
-    hand();
-  }
-  if (!next) return fail(next.error());
+    return asked(reader(std::move(known)).batch(options_.batch)).map([&](Batch read) {
+      next = std::move(read);
+    });
+  };
+  Result<void> taken;
+  if (auto kept = deliver(batch, taken, read_ahead); !kept) return kept;
   if (auto marked = batch.more ? mark() : mark_if_due(); !marked) return marked;
   if (!taken && delays_only_destination(taken.error())) {
     delays_.emplace();
@@ -391,7 +421,7 @@ Result<void> Relay::relay(Batch& batch) {
     return {};
   }
   if (!taken) return fail(taken.error().code, "the node: " + taken.error().message);
-  if (!next->rows.empty()) ahead_ = std::move(*next);
+  if (!next.rows.empty()) ahead_ = std::move(next);
   return {};
 }
 

@@ -89,8 +89,8 @@ void RelayRecord::renew(const Node& node, const std::string& table, MonoTime now
     return;
   // After a failure, the next read finds that the record is still stale.
   const auto send = [&](call::Any call, Then<Answer> done) {
-    static_cast<void>(runtime::target_of(node)->begin_ask(std::move(call), kInspectTableEvery, now,
-                                                          std::move(done)));
+    static_cast<void>(runtime::target_of(node)->begin_ask(std::move(call), now + kInspectTableEvery,
+                                                          now, std::move(done)));
   };
   const auto topic = runtime::worker_topic(node);
   const auto name = std::string(kRelayRecords) +

@@ -271,8 +271,8 @@ void Loop::take(PlainAdd& add) {
 void Loop::begin_adds() {
   if (adders_.empty()) return;
   // With a store of its own the node always knows in the end.
-  const auto deadline = parts_.setup.keeps() ? kNever : now_.mono + kOwnerAnswers;
-  peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline, DeadlineKind::kFromProgress);
+  const auto deadline = parts_.setup.keeps() ? Deadline() : Deadline::from_progress(now_.mono, kOwnerAnswers);
+  peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline);
 }
 
 void Loop::take(Submission& call) {
@@ -318,6 +318,7 @@ void Loop::tick() {
   if (peer_ && now_.mono >= look_at_handshakes_) {
     look_at_handshakes_ = now_.mono + Millis{500};
     for (const NodeId& node : links_->connecting_to()) peer_->on_connecting(now_, node);
+    if (peer_->awaits_first_answer()) peer_->set_time_to_connect(time_to_connect());
   }
   if (peer_ && now_.mono >= peer_->next_timer(now_)) peer_->tick(now_);
   if (now_.mono >= parts_.plane.next_timer()) parts_.plane.tick(now_.mono);

@@ -110,6 +110,7 @@ class Loop final : private transport::TransportEvents {
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }
   bool commits_idle() const { return !storage_ || submitted_ == through_; }
   bool links_idle() const { return (!links_ || links_->idle()) && now_.mono >= linger_until_; }
+  Nanos time_to_connect() const { return parts_.transport.time_to_connect(); }
   std::vector<NodeId> sending_to() const { return links_ ? links_->sending_to() : std::vector<NodeId>(); }
 
  private:

@@ -32,7 +32,6 @@
 #include "transport/system/interfaces.h"
 #include "transport/system/standard_streams.h"
 #include "transport/sockets.h"
-#include "transport/system/send_backlog.h"
 
 namespace headrace::runtime {
 
@@ -477,13 +476,15 @@ void Runtime::send_the_rest(MonoTime drained_by, MonoTime flushed_by) {
   const auto lanes_move = [this](Loop&) { return !plane_->all_arrived(); };
   const auto loop_runs = [this] { return loop_->post([](Loop&) {}); };  // A fenced loop has ended.
   // The data lane connects at its first use.
-  const auto patience = [] { return kConfirmedWithin + transport::kRoundTripsToConnect * transport::longest_round_trip(); };
   auto progress_at = mono_now();
+  const auto may_arrive = [&] {
+    return loop_->wait_until([since = progress_at](Loop& loop) { return mono_now() < since + kConfirmedWithin + loop.time_to_connect(); }, {});
+  };
   do {
     if (loop_->wait_until(is_done, std::min(until(), mono_now() + kLinger))) return;
     if (loop_->wait_until(sends, {})) progress_at = mono_now();
   } while (mono_now() < until() && !interrupted() && loop_runs() &&
-           (mono_now() < progress_at + patience() || loop_->wait_until(lanes_move, {})));
+           (may_arrive() || loop_->wait_until(lanes_move, {})));
 
   const std::string why = mono_now() >= until() ? "; allow more time with close(drain) or --drain"
                                                 : "; the transfer has stalled";
@@ -498,7 +499,8 @@ void Runtime::send_the_rest(MonoTime drained_by, MonoTime flushed_by) {
 }
 
 bool Runtime::is_sending_to(const NodeId& node) {
-  return loop_->wait_until([node](Loop& loop) { return std::ranges::count(loop.sending_to(), node) > 0; }, {});
+  const auto is_meant = [node](const NodeId& to) { return node.is_zero() || to == node; };
+  return loop_->wait_until([is_meant](Loop& loop) { return std::ranges::any_of(loop.sending_to(), is_meant); }, {});
 }
 
 void Runtime::stop() {

@@ -73,12 +73,12 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Board& board() { return board_; }
   Log log();  // for the parts, which must not outlive this runtime
   EventPlane& plane() { return *plane_; }
-  bool is_sending_to(const NodeId& node);  // See Links::sending_to(). Waits for the loop.
+  bool is_sending_to(const NodeId& node);  // Zero is any node. See Links::sending_to(). Waits for the loop.
 
   void warn(LogCode code, const std::string& text) override { log()(code, text); }
-  Result<Answer> ask(call::Any call, Millis timeout) override;
-  Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
-  Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+  Result<Answer> ask(call::Any call, Deadline deadline) override;
+  Result<bool> try_ask(call::Any call, Deadline deadline, Then<Answer> done) override;
+  Result<void> begin_ask(call::Any call, Deadline deadline, MonoTime room_deadline,
                          Then<Answer> done, const std::stop_token& given_up) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
@@ -131,7 +131,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();
   // `awaiting`: the run whose handler makes this WaitJob call.
-  Result<Answer> ask_until(call::Any call, MonoTime deadline, DeadlineKind kind,
+  Result<Answer> ask_until(call::Any call, Deadline deadline,
                            const std::shared_ptr<RunningJobState>& awaiting = {});
   Result<void> take_async_place(std::size_t bytes);
   Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);

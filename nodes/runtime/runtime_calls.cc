@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "core/router/authorize.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/failing_jobs.h"
@@ -30,19 +30,15 @@ tl::unexpected<Error> interrupted_call(bool adds) {
   return fail(adds ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
 }
 
-DeadlineKind deadline_kind(Millis timeout) {
-  return is_from_progress(timeout) ? DeadlineKind::kFromProgress : DeadlineKind::kFixed;
-}
-
 // Begins it at the Peer.
-BeginCall begin(call::Any call, MonoTime deadline, DeadlineKind kind = DeadlineKind::kFixed) {
-  return [call = std::move(call), deadline, kind](Peer& peer, const Now& now, CallNumber number) mutable {
-    peer.ask(now, number, std::move(call), deadline, kind);
+BeginCall begin(call::Any call, Deadline deadline) {
+  return [call = std::move(call), deadline](Peer& peer, const Now& now, CallNumber number) mutable {
+    peer.ask(now, number, std::move(call), deadline);
   };
 }
 
 // Likewise for a handler's wait, which the loop must be able to find (WaitRefused).
-BeginCall begin_wait(const call::WaitJob& wait, MonoTime deadline, std::weak_ptr<RunningJobState> by) {
+BeginCall begin_wait(const call::WaitJob& wait, Deadline deadline, std::weak_ptr<RunningJobState> by) {
   return [wait, deadline, by = std::move(by)](Peer& peer, const Now& now, CallNumber number) {
     if (const auto run = by.lock()) {
       run->awaited = wait.id;
@@ -64,16 +60,14 @@ std::function<void(Loop&)> make_cancellable(BeginCall& call) {
 
 }  // namespace
 
-Result<Answer> Runtime::ask(call::Any call, Millis timeout) {
-  return ask_until(std::move(call), deadline_after(mono_now(), time_to_answer(timeout)), deadline_kind(timeout));
-}
+Result<Answer> Runtime::ask(call::Any call, Deadline deadline) { return ask_until(std::move(call), deadline); }
 
-Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline, DeadlineKind kind,
+Result<Answer> Runtime::ask_until(call::Any call, Deadline deadline,
                                   const std::shared_ptr<RunningJobState>& awaiting) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   const auto bytes = call::bytes_of(call);
   const bool changes = call::changes(call);
-  if (auto place = places_.take(bytes, deadline, in_callback()); !place) return fail(place.error());
+  if (auto place = places_.take(bytes, deadline.at(), in_callback()); !place) return fail(place.error());
   // Shared, since the loop may still be leaving set_value() when the caller has the answer.
   auto promise = std::make_shared<std::promise<Result<Answer>>>();
   auto future = promise->get_future();
@@ -82,7 +76,7 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline, DeadlineKin
   waiter.adds = changes;
   const bool only_reads = call::only_reads(call);
   BeginCall start = awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
-                             : begin(std::move(call), deadline, kind);
+                             : begin(std::move(call), deadline);
   const auto cancel = only_reads ? make_cancellable(start) : nullptr;
   const bool begun = loop_->call(std::move(waiter), std::move(start));
   Result<Answer> answer = node_closed();
@@ -92,23 +86,20 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline, DeadlineKin
   return answer;
 }
 
-Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
+Result<bool> Runtime::try_ask(call::Any call, Deadline deadline, Then<Answer> done) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   const auto bytes = call::bytes_of(call);
-  const auto now = mono_now();
   if (auto place = places_.try_take(bytes, in_callback()); !place || !*place) return place;
   Waiter waiter{std::move(done), true, bytes, call::changes(call)};
-  const auto deadline = deadline_after(now, time_to_answer(timeout));
-  if (loop_->call(std::move(waiter), begin(std::move(call), deadline, deadline_kind(timeout)))) return true;
+  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return true;
   places_.give_back(1, bytes);
   return node_closed();
 }
 
-Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+Result<void> Runtime::begin_ask(call::Any call, Deadline deadline, MonoTime room_deadline,
                                 Then<Answer> done, const std::stop_token& given_up) {
   if (auto ours = usable(); !ours) return ours;
   const auto bytes = call::bytes_of(call);
-  const auto deadline = deadline_after(mono_now(), time_to_answer(timeout));
   if (auto place = places_.take(bytes, room_deadline, in_callback()); !place) return place;
   Waiter waiter;
   const auto on_stop = std::make_shared<control::OnStop>();
@@ -117,7 +108,7 @@ Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_de
     done(std::move(answer));
   };
   waiter.adds = call::changes(call);
-  BeginCall start = begin(std::move(call), deadline, deadline_kind(timeout));
+  BeginCall start = begin(std::move(call), deadline);
   on_stop->watch(given_up, [this, cancel = make_cancellable(start)] { loop_->post(cancel); });
   if (loop_->call(std::move(waiter), std::move(start))) return {};
   places_.give_back(1, bytes);
@@ -147,8 +138,8 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
   if (auto ours = usable(); !ours) return ours;
   const auto bytes = call::bytes_of(call);
   if (auto place = take_async_place(bytes); !place) return place;
-  const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
-  if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline, DeadlineKind::kFromProgress)))
+  const auto deadline = setup_.keeps() ? Deadline() : transfer_deadline(kAsyncTimeout);
+  if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline)))
     return {};
   places_.give_back(1, bytes);
   return node_closed();
@@ -165,8 +156,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min({deadline, failures.look_at(), mono_now() + patience});
-    auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round,
-                                  DeadlineKind::kFixed, own_run));
+    auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round, own_run));
     const auto next = call::next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);

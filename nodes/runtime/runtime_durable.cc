@@ -39,11 +39,11 @@ Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
   if (auto added = durables_.add(entry); !added) return fail(added.error());
   const auto plain = plain_half(record.wanted);
   // Store the record first, so that a node which sees the advertisement also has the record.
-  const auto id =
-      ask(call::Declare{name, std::move(record)}, kDeclareWithin).and_then([&](const Answer&) {
-        return plane_->add_registration(
-            plain, [this, name](const Event& event) { hear_plain(name, event); });
-      });
+  const auto id = ask(call::Declare{name, std::move(record)}, transfer_deadline(kDeclareWithin))
+                      .and_then([&](const Answer&) {
+                        return plane_->add_registration(
+                            plain, [this, name](const Event& event) { hear_plain(name, event); });
+                      });
   if (!id) {
     durables_.remove(*entry);
     return fail(id.error());

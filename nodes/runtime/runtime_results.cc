@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/answer_time.h"
+#include "core/base/deadline.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/handlers/job_rounds.h"

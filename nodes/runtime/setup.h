@@ -51,6 +51,8 @@ Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
 // Names the deferred jobs that were requeued because they were unfinished when the node closed.
 std::vector<std::string> abandoned_jobs(const Node& node);
+// Whether the node has a large message under way to another node, and the message advances.
+bool is_sending(const Node& node);
 // Says whether the node's store is new, or how many jobs it had at the start. Empty without a store.
 std::optional<Note> opened_store(const Node& node);
 // Empty if the node has no credential, or was given the credential as text.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <ctime>
 
+#include "core/base/deadline.h"
 #include "headrace/time.h"
 
 namespace headrace::runtime {
@@ -31,11 +32,9 @@ inline std::chrono::steady_clock::time_point steady(MonoTime time) {
   return std::chrono::steady_clock::time_point{time.time_since_epoch()};
 }
 
-// A time-out may be as long as Millis can say: then it never comes.
-inline MonoTime deadline_after(MonoTime start, Millis timeout) {
-  constexpr Millis kLongest = std::chrono::hours(24 * 365 * 10);
-  if (timeout >= kLongest) return kNever;
-  return start + (timeout > Millis{0} ? timeout : Millis{0});
-}
+using headrace::deadline_after;
+// For a call that begins now.
+inline Deadline fixed_deadline(Millis timeout) { return deadline_after(mono_now(), time_to_answer(timeout)); }
+inline Deadline transfer_deadline(Millis patience) { return Deadline::from_progress(mono_now(), time_to_answer(patience)); }
 
 }  // namespace headrace::runtime

@@ -10,6 +10,7 @@
 #include <condition_variable>
 #include <future>
 #include <mutex>
+#include <stop_token>
 
 #include "headrace/time.h"
 #include "nodes/threads/clock.h"
@@ -25,6 +26,13 @@ inline constexpr Millis kInterruptLook{50};
 inline thread_local InterruptCheck interrupt_check = nullptr;  // of this thread
 
 inline bool interrupted() { return interrupt_check != nullptr && interrupt_check(); }
+
+// From now on, a stop of `stop` interrupts the waits of this thread.
+inline void interrupt_by(std::stop_token stop) {
+  thread_local std::stop_token own;
+  own = std::move(stop);
+  interrupt_check = [] { return own.stop_requested(); };
+}
 
 inline void let_go_to_wait() {
   let_go();

@@ -24,7 +24,7 @@ class FakeOwner final : public CallTarget {
  public:
   explicit FakeOwner(std::vector<JobPart> parts) : parts_(std::move(parts)) {}
 
-  Result<Answer> ask(call::Any call, Millis) override {
+  Result<Answer> ask(call::Any call, Deadline) override {
     const auto index = std::get<call::ReadParts>(call).from;
     const JobPart& part = parts_.at(index);
     Result<Bytes> body = part.error;
@@ -34,8 +34,8 @@ class FakeOwner final : public CallTarget {
     page.outcomes.push_back({index, 0, part.id, part.state, part.finished, std::move(*body)});
     return Answer(call::to_bytes(page));
   }
-  Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return no_node(); }
-  Result<void> begin_ask(call::Any, Millis, MonoTime, Then<Answer>,
+  Result<bool> try_ask(call::Any, Deadline, Then<Answer>) override { return no_node(); }
+  Result<void> begin_ask(call::Any, Deadline, MonoTime, Then<Answer>,
                          const std::stop_token&) override {
     return no_node();
   }

@@ -77,8 +77,8 @@ Result<void> TaskDeclaration::declare(Node& node) {
 
 Result<void> TaskDeclaration::store(Node& node) {
   if (auto ready = node.wait_ready(kDeclarationTimeout); !ready) return ready;
-  const auto stored =
-      stored_declaration(runtime_.ask(call::ReadSettings{setting_}, kDeclarationTimeout));
+  const auto stored = stored_declaration(
+      runtime_.ask(call::ReadSettings{setting_}, runtime::fixed_deadline(kDeclarationTimeout)));
   if (!stored) return fail(stored.error());
   if (const auto queue = options_.get<std::string>("queue")) {
     // The role worker may use a queue, but may not create one.
@@ -86,7 +86,8 @@ Result<void> TaskDeclaration::store(Node& node) {
     if (!made && made.error().code != Code::kForbidden) return fail(made.error());
   }
   if (auto change = change_of(*stored)) {
-    const auto changed = runtime_.ask(std::move(*change), kDeclarationTimeout);
+    const auto changed =
+        runtime_.ask(std::move(*change), runtime::fixed_deadline(kDeclarationTimeout));
     if (!changed) return fail(changed.error());
   }
   return {};
@@ -136,7 +137,7 @@ void TaskDeclaration::repair(const ParamSet& stored) {
 
 // If the node refuses the call, the next review repeats it.
 void TaskDeclaration::send(call::Any call, Then<Answer> done) {
-  static_cast<void>(runtime_.try_ask(std::move(call), kDeclarationTimeout,
+  static_cast<void>(runtime_.try_ask(std::move(call), runtime::fixed_deadline(kDeclarationTimeout),
                                      [self = shared_from_this(), done = std::move(done)](
                                          Result<Answer> answer) { done(std::move(answer)); }));
 }

@@ -35,6 +35,8 @@ def far_away(site: Site, secure: bool) -> None:
         store.wait_results([worker.name], 0)
         say(f"a worker with {kind} has run a job after {now() - began:.1f} s")
         worker.stop()
+        advice = {"member.join_failed", "leaf.join_failed", "leaf.store_unreachable"}
+        assert not [line for line in worker.events["log"] if line["code"] in advice], worker.events
     far = others[0]
     far.run("job", "add", "other", "--node", near.endpoint)
     far.run("members", "--node", f"tcp://{near.address}:1,{near.endpoint}")

@@ -16,7 +16,7 @@ struct Interceptor {
             [this, real = runtime::target_of(node)](call::Any call, MonoTime,
                                                     const Then<Answer>& done) {
               auto answer = replace ? replace(call) : std::nullopt;
-              if (!answer) answer = real->ask(call, kLong);
+              if (!answer) answer = real->ask(call, real->deadline_for(kLong));
               if (edit && *answer) edit(call, **answer);
               done(std::move(*answer));
               return Result<void>{};

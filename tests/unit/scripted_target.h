@@ -17,19 +17,19 @@ class ScriptedTarget final : public CallTarget {
 
   explicit ScriptedTarget(Script script) : script_(std::move(script)) {}
 
-  Result<void> begin_ask(call::Any call, Millis, MonoTime room_deadline, Then<Answer> done,
+  Result<void> begin_ask(call::Any call, Deadline, MonoTime room_deadline, Then<Answer> done,
                          const std::stop_token&) override {
     return script_(call, room_deadline, std::move(done));
   }
 
   // The script must answer such a call at once.
-  Result<Answer> ask(call::Any call, Millis) override {
+  Result<Answer> ask(call::Any call, Deadline) override {
     Result<Answer> answer = unused();
     const auto keep = [&](Result<Answer> given) { answer = std::move(given); };
     return script_(call, kNever, keep).and_then([&] { return answer; });
   }
 
-  Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return unused(); }
+  Result<bool> try_ask(call::Any, Deadline, Then<Answer>) override { return unused(); }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return unused(); }
   Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return unused();

@@ -60,7 +60,7 @@ std::string node_to_reach(const Options& options) {
 
 Result<Client> reach(const Options& options) {
   auto reached = reach_at(options, node_to_reach(options));
-  if (reached && !options.has("timeout")) client::connection_of(*reached)->mark_all_timeouts();
+  if (reached && !options.has("timeout")) client::connection_of(*reached)->count_timeouts_from_progress();
   return reached;
 }
 

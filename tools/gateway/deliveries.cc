@@ -90,7 +90,7 @@ Result<void> Deliveries::get_parts(const Request& request) {
   if (!delivery)
     return fail(Code::kNotFound,
                 "the delivery " + shown(request.name) + " is unknown or has ended");
-  const auto page = delivery->job().part_reader().page(*from, kCallTimeout);
+  const auto page = control::read_parts(delivery->job().part_reader(), *from, call_deadline());
   if (!page) return fail(page.error());
   Json parts = Json::array();
   for (const JobPart& part : page->parts) {

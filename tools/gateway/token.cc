@@ -88,7 +88,7 @@ void Token::probe() {
     is_probing_ = false;
   };
   const auto begun = connection()->try_ask(
-      call::Hello{}, cluster_.link.timeout,
+      call::Hello{}, runtime::fixed_deadline(cluster_.link.timeout),
       [finish](const Result<Answer>& answer) { finish(answer.map([](const Answer&) {})); });
   if (!begun || !*begun) finish(control::or_full(begun));
 }

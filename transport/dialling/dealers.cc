@@ -96,14 +96,30 @@ void Dealers::close_idle(Nanos idle) {
   for (int i = 0; i < kMadeFree; ++i) keep_reserve(Lane::kControl);
 }
 
-void Dealers::lost_addresses(const std::vector<std::string>& hosts) const {
+std::vector<Endpoint> Dealers::connected_endpoints() const {
   std::vector<Endpoint> dialled;
   for (const auto& [id, link] : links_) {
     for (const auto& dealer : link.dealers) {
       if (dealer && dealer->socket) dialled.push_back(dealer->connected_to);
     }
   }
-  end_connections(hosts, dialled);
+  return dialled;
+}
+
+void Dealers::lost_addresses(const std::vector<std::string>& hosts) const {
+  end_connections(hosts, connected_endpoints());
+}
+
+Nanos Dealers::longest_exchange_round_trip() const {
+  Nanos longest{};
+  for (const auto& [id, link] : links_) {
+    for (const auto& dealer : link.dealers) {
+      if (!dealer) continue;
+      longest = std::max(longest, dealer->exchange ? tcp_counts(dealer->exchange->fd()).round_trip
+                                                   : dealer->round_trip);
+    }
+  }
+  return longest;
 }
 
 std::vector<LinkId> Dealers::links_with_data_to(const Endpoint& peer) const {

@@ -53,6 +53,9 @@ class Dealers final {
   void close_link(LinkId id);
   bool is_connecting(LinkId id);
   std::vector<LinkId> distant_handshakes(Lane lane) const;
+  std::vector<Endpoint> connected_endpoints() const;
+  Nanos longest_exchange_round_trip()
+      const;  // Of the certificate exchanges, which precede a DEALER.
   void close_idle(Nanos idle);
   void lost_addresses(const std::vector<std::string>& hosts) const;
   void look_for_certificate_server(LinkId id);

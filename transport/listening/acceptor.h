@@ -56,6 +56,7 @@ class Acceptor final {
   // See Connections::close_stalled().
   void close_stalled();
   std::optional<RoutingId> data_peer(int fd) { return connections_.data_peer(fd); }
+  bool has_accepted(int fd) { return connections_.has(fd); }
 
   void metrics(MetricList& out);
 

@@ -265,6 +265,11 @@ std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
   return waiting;
 }
 
+bool Connections::has(int fd) {
+  const MutexLock lock(mutex_);
+  return table(wire::Lane::kControl).contains(fd) || table(wire::Lane::kData).contains(fd);
+}
+
 std::optional<RoutingId> Connections::data_peer(int fd) {
   const MutexLock lock(mutex_);
   const Connection* connection = find({wire::Lane::kData, fd, uses_});

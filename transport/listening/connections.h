@@ -82,6 +82,7 @@ class Connections final {
   std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
 
   std::size_t size();
+  bool has(int fd);
   std::optional<RoutingId> data_peer(int fd);  // Known from its first frame on.
 
  private:

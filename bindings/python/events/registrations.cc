@@ -14,9 +14,9 @@
 #include "bindings/python/events/durable.h"
 #include "bindings/python/events/event.h"
 #include "bindings/python/events/event_reader.h"
-#include "core/base/answer_time.h"
 #include "core/event/registration/named_filter.h"
 #include "nodes/events/event_access.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::python {
 
@@ -210,9 +210,8 @@ SubscriptionObject listen_as_client(OpenClient& self, const py::object& topic,
   std::string text(to_text(topic, "topic"));
   auto options = to_options({}, wishes);
   return {self.shared_from_this(), client::to_shared(waiting([&] {
-            const auto timeout = from_progress(Millis{5000});
-            return claims ? open->on(std::move(text), std::move(options), timeout)
-                          : open->subscribe(std::move(text), std::move(options), timeout);
+            return client::listen(*open, std::move(text), options, claims,
+                                  runtime::transfer_deadline(Millis{5000}));
           }))};
 }
 

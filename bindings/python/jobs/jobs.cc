@@ -33,10 +33,10 @@ py::list to_job_handles(Host& host, const std::vector<JobHandle>& handles) {
 
 py::object add(const JobsObject& self, const py::object& topic, const py::object& params,
                const py::object& payload, const py::object& timeout, const py::kwargs& options) {
-  auto jobs = self.host->jobs();
+  const auto target = self.host->target();
   auto spec = to_spec(topic, params, payload, options);
-  const auto wait = to_transfer_timeout(timeout);
-  return to_job_handle(*self.host, waiting([&] { return jobs.add(std::move(spec), wait); }));
+  const auto wait = to_deadline(timeout);
+  return to_job_handle(*self.host, waiting([&] { return control::add(target, std::move(spec), wait); }));
 }
 
 py::object submit(const JobsObject& self, const py::object& topic, const py::object& params,
@@ -53,23 +53,23 @@ py::object add_later(const JobsObject& self, const py::object& topic, const py::
                      const py::object& payload, const py::object& timeout, const py::kwargs& options) {
   const auto target = self.host->target();
   auto spec = to_spec(topic, params, payload, options);
-  const auto wait = to_transfer_timeout(timeout);
+  const auto wait = to_deadline(timeout);
   const Promise promise(*self.host);
   const auto settle = handle_settler(promise, *self.host);
   return promise.begin([&] { return control::try_add(target, std::move(spec), wait, settle); });
 }
 
 py::list add_many(const JobsObject& self, const py::iterable& items, const py::object& timeout) {
-  auto jobs = self.host->jobs();
+  const auto target = self.host->target();
   auto specs = to_specs(items);
-  const auto wait = to_transfer_timeout(timeout);
-  return to_job_handles(*self.host, waiting([&] { return jobs.add_many(std::move(specs), wait); }));
+  const auto wait = to_deadline(timeout);
+  return to_job_handles(*self.host, waiting([&] { return control::add_many(target, std::move(specs), wait); }));
 }
 
 py::object add_many_later(const JobsObject& self, const py::iterable& items, const py::object& timeout) {
   const auto target = self.host->target();
   auto specs = to_specs(items);
-  const auto wait = to_transfer_timeout(timeout);
+  const auto wait = to_deadline(timeout);
   const Promise promise(*self.host);
   if (specs.empty()) {
     promise.future().attr("set_result")(py::list());
@@ -85,17 +85,17 @@ py::object get_job_later(const JobsObject& self, const py::object& id, const py:
 }
 
 py::object get(const JobsObject& self, const py::object& id, const py::object& timeout) {
-  const auto jobs = self.host->jobs();
+  const auto target = self.host->target();
   const auto job = to_job_id(id);
-  const auto wait = to_transfer_timeout(timeout, Millis{5000});
-  return to_job_info(waiting([&] { return jobs.get(job, wait); }));
+  const auto wait = to_deadline(timeout, Millis{5000});
+  return to_job_info(waiting([&] { return ask(*target, call::GetJob{job}, wait); }));
 }
 
 }  // namespace
 
 py::object get_later(Host& host, JobId id, py::handle timeout) {
   const auto target = host.target();
-  const auto wait = to_transfer_timeout(timeout, Millis{5000});
+  const auto wait = to_deadline(timeout, Millis{5000});
   const Promise promise(host);
   const auto settle = promise.settler<JobInfo>(to_job_info);
   return promise.begin([&] { return control::try_get(*target, id, wait, settle); });

@@ -125,7 +125,8 @@ py::dict OutcomePoll::read(CallTarget& target, const std::vector<JobId>& jobs,
       const auto done = [state = state_, job](Result<Answer> answer) {
         state->add(job, outcome_if_finished(std::move(answer)));
       };
-      if (!target.begin_ask(call::GetJob{job, kSmallResultBytes}, call_timeout_, now, done))
+      if (!target.begin_ask(call::GetJob{job, kSmallResultBytes},
+                            target.deadline_for(call_timeout_), now, done))
         state_->add(job, std::nullopt);
     }
     return state_->end(runtime::deadline_after(now, timeout));

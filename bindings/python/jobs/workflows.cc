@@ -98,7 +98,7 @@ class WorkflowConverter final {
 // The native part of headrace.PartReader.
 struct PartPages {
   PartReader reader;
-  Millis timeout;
+  std::optional<Millis> timeout;
   std::shared_ptr<Host> host;
   unsigned forked = forks();
 };
@@ -106,7 +106,11 @@ struct PartPages {
 // Returns the arguments of headrace.JobPart for each part, and the start of the next page or None.
 py::tuple read_part_page(const PartPages& pages, std::size_t from) {
   if (pages.forked != forks()) raise_forked();
-  const auto page = waiting([&] { return pages.reader.page(from, pages.timeout); });
+  const auto page = waiting([&] {
+    return pages.timeout ? pages.reader.page(from, *pages.timeout)
+                         : control::read_parts(pages.reader, from,
+                                               runtime::transfer_deadline(Millis{30'000}));
+  });
   py::list rows;
   for (const JobPart& part : page.parts) {
     const py::object copy = part.retried_as ? py::cast(part.retried_as->hex()) : py::none();
@@ -127,18 +131,19 @@ py::object parts_of_job(const JobsObject& self, const py::object& id, const py::
 
 py::object add_workflow_now(const JobsObject& self, const py::object& spec,
                             const py::object& timeout) {
-  auto jobs = self.host->jobs();
+  const auto target = self.host->target();
   auto workflow = to_workflow(spec);
-  const auto wait = to_transfer_timeout(timeout);
-  return to_job_handle(*self.host,
-                       waiting([&] { return jobs.add_workflow(std::move(workflow), wait); }));
+  const auto wait = to_deadline(timeout);
+  return to_job_handle(*self.host, waiting([&] {
+    return control::add_workflow(target, std::move(workflow), wait);
+  }));
 }
 
 py::object add_workflow_later(const JobsObject& self, const py::object& spec,
                               const py::object& timeout) {
   const auto target = self.host->target();
   auto workflow = to_workflow(spec);
-  const auto wait = to_transfer_timeout(timeout);
+  const auto wait = to_deadline(timeout);
   const Promise promise(*self.host);
   auto settle = promise.settler<JobHandle>([kept = self.host->for_handles()](const JobHandle& job) {
     return to_job_handle(*kept, job);
@@ -167,8 +172,8 @@ Workflow to_workflow(py::handle object) {
 py::object to_part_reader(PartReader reader, const py::object& timeout,
                           std::shared_ptr<Host> host) {
   const auto total = reader.size();
-  const auto pages =
-      py::cast(PartPages{std::move(reader), to_transfer_timeout(timeout), std::move(host)});
+  const auto pages = py::cast(
+      PartPages{std::move(reader), to_millis_or_none(timeout, "timeout"), std::move(host)});
   return py::module_::import("headrace._parts").attr("PartReader")(total, pages.attr("read"));
 }
 

@@ -20,7 +20,6 @@
 #include "nodes/control/fan_out.h"
 #include "nodes/threads/thread.h"
 #include "transport/address.h"
-#include "transport/system/send_backlog.h"
 
 namespace headrace::python {
 
@@ -71,8 +70,9 @@ void bind_supervised_node(py::module_& module) {
   bind_job_programs(module);
   module.def("_open_supervised", open_supervised);
   module.def("_start_heartbeat", start_heartbeat);
-  module.def("_is_sending", [] {
-    return std::ranges::any_of(transport::send_backlogs(), &transport::SendBacklog::advances);
+  module.def("_is_sending", [](const NodeObject& object) {
+    const Node& node = object.node->get();
+    return waiting([&] { return Result<bool>(runtime::is_sending(node)); });
   });
   module.def("_to_seconds", [](py::handle duration, const std::string& what) {
     const auto span = to_millis(duration, what.c_str());

@@ -7,6 +7,7 @@
 #include "core/call/job/job_options.h"
 #include "core/call/job/new_job.h"
 #include "core/topic/system_topics.h"
+#include "nodes/control/adds.h"
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/hops.h"
 #include "nodes/daemon/actions/retry.h"
@@ -91,7 +92,7 @@ class JobAction final : public Action {
     spec.id = turn.once ? durable_job_id(event) : JobId::from_halves(id_half_, ++last_);
     if (subject) spec.id = as_alarm_job(*spec.id);
     return retry(retry_, turn, [&](Millis&) -> Result<void> {
-      const auto added = node_.jobs().add(spec);
+      const auto added = control::add(runtime::target_of(node_), spec, runtime::transfer_deadline(Millis{30'000}));
       if (added) return {};
       const auto code = added.error().code;
       return fail(code == Code::kOutcomeUnknown ? Code::kTimeout : code, added.error().message);

@@ -184,7 +184,8 @@ void ask_set_node(control::FanOut& nodes, const NodeId& set, std::optional<SetSc
 // An idle store cannot know that its disk hangs. The next scrape shows the outcome.
 void probe_store(CallTarget& target, const NodeId& node, Millis timeout) {
   const call::ReadReport probe{node, call::ReadReport::Probe::kWrite};
-  static_cast<void>(target.try_ask(probe, timeout, [](const Result<Answer>&) {}));
+  static_cast<void>(
+      target.try_ask(probe, target.deadline_for(timeout), [](const Result<Answer>&) {}));
 }
 
 Result<call::ReplicaView> read_hosted_set(control::FanOut& nodes, const Scrape& scrape) {

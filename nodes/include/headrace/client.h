@@ -42,6 +42,7 @@ namespace headrace {
 
 class Client;
 class ClientSubscription;
+class Deadline;
 struct ClientOptions;
 
 // These declarations are internal. The Python binding uses the functions.
@@ -50,6 +51,7 @@ class Connection;
 Result<Client> connect_on_demand(const ClientOptions& options, bool is_default);
 const std::shared_ptr<Connection>& connection_of(const Client& client);
 Subscription to_shared(ClientSubscription subscription);
+Result<ClientSubscription> listen(Client& client, std::string topic, const OnOptions& options, bool claims, Deadline deadline);
 }  // namespace client
 
 // The endpoint on which `headrace node` listens by default.
@@ -245,8 +247,6 @@ class Client {
   friend Result<Client> client::connect_on_demand(const ClientOptions& options, bool is_default);
   friend const std::shared_ptr<client::Connection>& client::connection_of(const Client& client);
   explicit Client(std::shared_ptr<client::Connection> connection);
-  Result<ClientSubscription> hear(Result<Wanted> wanted, const OnOptions& options,
-                                  Millis timeout);
   std::shared_ptr<client::Connection> connection_;
 };
 

@@ -16,6 +16,12 @@
 namespace headrace {
 
 class CallTarget;
+class Deadline;
+class Transaction;
+
+namespace control {  // This namespace is internal.
+Result<Committed> commit(Transaction& all, Deadline deadline);
+}  // namespace control
 
 // Stores durable events and jobs atomically. Nothing is stored before commit(), and destroying an
 // uncommitted Transaction discards its items. Only one thread may use it at a time. Get one from
@@ -45,6 +51,7 @@ class Transaction {
   Result<Committed> commit(Millis timeout = Millis{30000});
 
  private:
+  friend Result<Committed> control::commit(Transaction& all, Deadline deadline);
   explicit Transaction(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
   Result<std::shared_ptr<CallTarget>> next_item();
   Result<void> took(Result<void> item);

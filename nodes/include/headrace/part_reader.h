@@ -16,6 +16,12 @@
 namespace headrace {
 
 class CallTarget;
+class Deadline;
+class PartReader;
+
+namespace control {  // This namespace is internal.
+Result<PartPage> read_parts(const PartReader& reader, std::size_t from, Deadline deadline);
+}  // namespace control
 
 class PartReader {
  public:
@@ -38,6 +44,9 @@ class PartReader {
   Result<std::vector<JobPart>> all(Millis timeout = Millis{30000}) const;
 
  private:
+  friend Result<PartPage> control::read_parts(const PartReader& reader, std::size_t from,
+                                              Deadline deadline);
+
   std::weak_ptr<CallTarget> target_;
   Parent parent_;
 };

@@ -150,3 +150,66 @@ def test_enqueues_wait_for_a_busy_link(link: Link) -> None:
         "async def main(): await asyncio.gather(*adds)",
         "asyncio.run(main())",
     )
+
+
+RELAY = """
+import sqlite3, time
+from headrace import outbox
+db = sqlite3.connect("shop.db", timeout=20)
+db.execute("PRAGMA journal_mode = WAL")
+outbox.create(db)
+with db:
+    for number in range({rows}):
+        outbox.add(db, "invoice", dict(text="x" * {size}))
+def pending():
+    return db.execute("SELECT count(*) FROM headrace_outbox WHERE state = 'PENDING'").fetchone()[0]
+def holder():
+    return db.execute("SELECT max(holder) FROM headrace_outbox_lease").fetchone()[0]
+first, second = (headrace.Node(join="{store}", leaf=True) for _ in range(2))
+relay = first.relay("sqlite:shop.db", lease=2)
+while not holder():
+    time.sleep(0.01)
+"""
+
+
+def relay(end: Machine, seconds: int, *lines: str) -> CompletedProcess[str]:
+    """Runs `lines` while a relay sends one batch, which takes so many seconds."""
+    head = RELAY.format(store=STORE, rows=100 * seconds, size=BYTES_PER_SECOND // 100)
+    return python(end, head, *lines)
+
+
+def test_a_relay_keeps_its_lease_and_sends_a_long_batch_once(link: Link) -> None:
+    relay(
+        link[1],
+        6,
+        "standby = second.relay('sqlite:shop.db', lease=2)",
+        "holders = {holder()}",
+        "while pending(): holders.add(holder()); time.sleep(0.05)",
+        "assert len(holders) == 1",
+    )
+    assert 6 * BYTES_PER_SECOND < sent_bytes(link[1]) < 9 * BYTES_PER_SECOND
+
+
+def test_a_relay_stops_in_the_middle_of_a_long_batch_and_says_so(link: Link) -> None:
+    stopped = relay(link[1], 10, "time.sleep(1)", "relay.stop()", "assert pending() == 1000")
+    assert "1000 rows, which will be relayed again" in stopped.stderr.replace("1,000", "1000")
+
+
+@pytest.mark.regular
+def test_the_gateway_waits_while_a_job_is_being_sent(link: Link) -> None:
+    far, size = link[1], 35 * BYTES_PER_SECOND
+    far.run("keygen", "shop", "--role", "client", "--topic", "scan", "--output", "shop.cred")
+    token = json.loads(
+        far.run("gateway", "token", "shop", "--json", "--credential", "shop.cred").stdout
+    )
+    (far.home() / "tokens.toml").write_text(token["entry"])
+    arguments = "--tokens", "tokens.toml", "--node", STORE, "--http", "0", "--json"
+    url = json.loads(far.start("gateway", "gateway", *arguments).line())["url"]
+    python(
+        far,
+        "import json; from urllib.request import Request, urlopen",
+        f"job = json.dumps(dict(topic='scan', payload='x' * {size})).encode()",
+        f"headers = {{'Authorization': 'Bearer {token['secret']}'}}",
+        f"urlopen(Request('{url}/v1/jobs', job, headers | {{'Content-Type': 'application/json'}}))",
+    )
+    assert size < sent_bytes(far) < 1.5 * size

@@ -63,7 +63,7 @@ TEST_CASE("A batch takes adds whose deadlines are within 5 ms, and has the lates
   REQUIRE(batch.accepts(add_request(at_ms(105), true)));
   batch.push(kStart, add_request(at_ms(105), true), 2, 0);
   const OpenCall call = batch.take();
-  CHECK(call.request.deadline == at_ms(105));
+  CHECK(call.request.deadline.at() == at_ms(105));
   CHECK(call.adders.size() == 2);
   CHECK(call.bytes == 3);
   CHECK(batch.send_at() == kNever);

@@ -71,7 +71,7 @@ TEST_CASE("a call for another node's outbox that was made offline never reaches 
   const auto offline = client::connect_on_demand({.endpoint = node.endpoint(), .timeout = kDeadline}, false);
   REQUIRE(offline.has_value());
   const call::ChangeOutbox discard{.how = call::ChangeOutbox::How::kDiscard, .at = NodeId::from_halves(7, 2)};
-  const auto done = client::connection_of(*offline)->ask(discard, kDeadline);
+  const auto done = client::connection_of(*offline)->ask(discard, runtime::fixed_deadline(kDeadline));
   REQUIRE_FALSE(done.has_value());
   CHECK_THAT(done.error().message, Catch::Contains("cannot reach the outbox of another node"));
   CHECK(node.seen(call::ChangeOutbox::kKind).empty());
@@ -348,9 +348,9 @@ TEST_CASE("the watcher of a subscription may call its client when the client clo
   FakeNode node({}, answer_all);
   const auto client = connect_to(node);
   client::Connection& connection = *client::connection_of(client);
-  const auto queue = connection.subscribe(connection.new_subscription(), {}, Millis::max()).value();
+  const auto queue = connection.subscribe(connection.new_subscription(), {}, kNever).value();
   std::optional<Code> code;
-  queue->watch([&] { code = connection.ask(call::ListMembers{}, kDeadline).error().code; });
+  queue->watch([&] { code = connection.ask(call::ListMembers{}, runtime::fixed_deadline(kDeadline)).error().code; });
   REQUIRE_FALSE(queue->poll().value().has_value());
   connection.close();
   CHECK(code == Code::kClosed);

@@ -166,7 +166,7 @@ TEST_CASE("An internal deadline counts from the last progress, and the user's ti
   Request request = add_request(at_ms(5000), GENERATE(false, true));
   const auto link = GENERATE(Driver::Link::kSends, Driver::Link::kReceives);
   client.begin(request);
-  request.after_progress = Millis{5000};
+  request.deadline = Deadline::from_progress(at_ms(0), Millis{5000});
   client.begin(request);
   client.pass(5000, link);
   CHECK(client.out.completions.size() == 1);
@@ -183,7 +183,7 @@ TEST_CASE("An internal deadline allows for connecting, and for progress beyond t
   client.session.set_time_to_connect(Millis{3000});
   Request request{call::GetJob{}, at_ms(5000)};
   client.begin(request);
-  request.after_progress = Millis{5000};
+  request.deadline = Deadline::from_progress(at_ms(0), Millis{5000});
   const auto number = client.begin(request);
   client.pass(7000, Driver::Link::kIdle);
   Bytes message;

@@ -1,4 +1,5 @@
 // Binding, frames as they travel, waking, closing.
+#include "transport/system/tcp.h"
 #include "transport/transport.h"
 
 #include <signal.h>
@@ -53,6 +54,24 @@ TEST_CASE("an address that this machine does not have is an error that names it"
   REQUIRE_FALSE(node);
   CHECK(node.error().code == Code::kInvalid);
   CHECK(node.error().message.find("203.0.113.7") != std::string::npos);
+}
+
+TEST_CASE("the transport reports on its own connections, and not on the application's") {
+  auto a = open_node(1);
+  auto b = open_node(2);
+  Endpoint at{"127.0.0.1", 0};
+  const auto listener = tcp_listen(at).value();
+  const auto upload = tcp_connect(at);
+  Inbox inbox;
+  REQUIRE(turn_until(a, inbox, [&] { return tcp_counts(upload.get()).round_trip > Nanos{}; }));
+  CHECK(a.time_to_connect() == Nanos{});
+
+  Bytes frame = "own";
+  REQUIRE(a.send(link_to(a, b), Lane::kControl, frame) == Sent::kQueued);
+  REQUIRE(turn_until(b, inbox, [&] { return !inbox.mail.empty(); }));
+  CHECK(a.time_to_connect() > Nanos{});
+  CHECK(b.time_to_connect() > Nanos{});
+  CHECK(open_node(3).time_to_connect() == Nanos{});
 }
 
 TEST_CASE("IPv6 loopback carries frames where the machine has it") {

@@ -33,9 +33,7 @@ class WorkflowWatcher final {
 
   void run(const std::stop_token& stop) {
     // A stop also ends the calls to nodes that this thread waits for.
-    thread_local std::stop_token own_stop;
-    own_stop = stop;
-    runtime::interrupt_check = [] { return own_stop.stop_requested(); };
+    runtime::interrupt_by(stop);
     std::mutex mutex;
     std::unique_lock lock(mutex);
     std::condition_variable_any sleeper;

@@ -83,7 +83,7 @@ class Consumers:
         """Whether the time after `interrupt()` is over. It restarts while the last results move."""
         now = time.monotonic()
         is_due = self._progress_at + 0.25 < now < self._interrupted_at + _SEND_WITHIN
-        if is_due and self.count_jobs()[0] == 0 and _is_sending():
+        if is_due and self.count_jobs()[0] == 0 and _is_sending(self._node):
             self._progress_at = now
             on_progress()
         return now >= self._progress_at + RETURN_WITHIN

@@ -27,7 +27,7 @@ _Send = Callable[[], "Future[T] | None"]
 _TRY_AGAIN = 0.005
 _PAUSE_FACTOR = 3  # The tries take at most a quarter of the loop's time.
 _LEAST_PATIENCE = 1.0  # The synchronous API also waits this long, even with a timeout of 0.
-_AFTER_PROGRESS = 30.0  # See to_transfer_timeout() in the binding.
+_AFTER_PROGRESS = 30.0  # See to_deadline() in the binding.
 
 
 class _Backlog:

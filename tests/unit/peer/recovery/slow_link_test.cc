@@ -22,9 +22,10 @@ struct SlowWorld : JobWorld {
     for (const auto& [to, message] : seen) sum += message.size();
     return static_cast<double>(sum) / static_cast<double>(bytes);
   }
-  const Result<Answer>& ask_far(call::Any question, Millis timeout, DeadlineKind kind) {
+  const Result<Answer>& ask_far(call::Any question, Millis timeout, bool from_progress = false) {
     const auto number = next_call();
-    far.peer->ask(now, number, std::move(question), now.mono + timeout, kind);
+    far.peer->ask(now, number, std::move(question),
+                  from_progress ? Deadline::from_progress(now.mono, timeout) : now.mono + timeout);
     for (int step = 0; step < 2'000 && !far.answers.contains(number); ++step) advance(100ms);
     return far.answers.at(number);
   }
@@ -70,19 +71,28 @@ TEST_CASE("A result that a slow link has lost is repeated") {
 }
 
 TEST_CASE("A forwarded add crosses a slow link once, and only a user's timeout ends it early") {
-  const auto kind = GENERATE(DeadlineKind::kFixed, DeadlineKind::kFromProgress);
+  const bool from_progress = GENERATE(false, true);
   SlowWorld w(GENERATE(false, true));
   w.slow_down();
-  const auto& answer = w.ask_far(call::AddJobs{false, {SlowWorld::job_of(3'000'000)}}, 5s, kind);
-  CHECK(answer.has_value() == (kind == DeadlineKind::kFromProgress));
+  const auto& answer =
+      w.ask_far(call::AddJobs{false, {SlowWorld::job_of(3'000'000)}}, 5s, from_progress);
+  CHECK(answer.has_value() == from_progress);
   CHECK(w.copies_of(3'000'000) < 1.1);
+}
+
+TEST_CASE("A deadline from progress allows for the time until the first receipt") {
+  SlowWorld w(GENERATE(false, true));
+  w.slow_down();
+  const std::size_t bytes = GENERATE(200'000U, 1'000'000U);
+  CHECK(w.ask_far(call::AddJobs{false, {SlowWorld::job_of(bytes)}}, 100ms, true));
+  CHECK(w.copies_of(bytes) < 1.1);
 }
 
 TEST_CASE("A program that repeats an add after each timeout does not fill a slow link") {
   SlowWorld w(true);
   w.slow_down();
   const call::AddJobs add{false, {SlowWorld::job_of(5'000'000)}};
-  for (int i = 0; i < 5; ++i) CHECK_FALSE(w.ask_far(add, 3s, DeadlineKind::kFixed));
+  for (int i = 0; i < 5; ++i) CHECK_FALSE(w.ask_far(add, 3s));
   CHECK(w.copies_of(5'000'000) < 1.1);
 }
 
@@ -91,7 +101,7 @@ TEST_CASE("Copies of an add that the owner ignores are no progress") {
   w.slow_down();
   w.owner.disk_stands_still = true;
   const call::AddJobs add{false, {SlowWorld::job_of(1'000'000)}};
-  CHECK(w.ask_far(add, 5s, DeadlineKind::kFromProgress).error().code == Code::kOutcomeUnknown);
+  CHECK(w.ask_far(add, 5s, true).error().code == Code::kOutcomeUnknown);
 }
 
 TEST_CASE("A large result reaches a program that waits in short rounds") {
@@ -100,7 +110,7 @@ TEST_CASE("A large result reaches a program that waits in short rounds") {
   w.finish(w.far, 0, SlowWorld::result_of(3'000'000));
   w.slow_down();
   int rounds = 1;
-  while (!w.ask_far(call::WaitJob{id}, 1s, DeadlineKind::kFixed)) REQUIRE(++rounds < 20);
+  while (!w.ask_far(call::WaitJob{id}, 1s)) REQUIRE(++rounds < 20);
   CHECK(w.copies_of(3'000'000) < 1.1);
 }
 

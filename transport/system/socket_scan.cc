@@ -1,4 +1,4 @@
-#include "transport/system/send_backlog.h"
+#include "transport/system/socket_scan.h"
 
 #include <dirent.h>
 #include <linux/sockios.h>
@@ -6,38 +6,33 @@
 #include <netinet/in.h>
 #include <sys/ioctl.h>
 
-#include <algorithm>
 #include <charconv>
 #include <string_view>
 
 #include "transport/system/interfaces.h"
-#include "transport/system/tcp.h"
 
 namespace headrace::transport {
 
-std::vector<SendBacklog> send_backlogs() {
+std::vector<SocketState> scan_sockets(
+    const std::function<bool(int fd, const Endpoint& peer)>& is_own) {
   constexpr int kSmallMessagesBytes = 4096;
   constexpr unsigned kAcknowledgedWithinMs = 3'000, kSentWithinMs = 500;
-  std::vector<SendBacklog> backlogs;
+  std::vector<SocketState> sockets;
   for (const int fd : list_descriptors()) {
     tcp_info info{};
     socklen_t size = sizeof info;
     int queued = 0;
-    if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
-        ::ioctl(fd, SIOCOUTQ, &queued) != 0 || queued <= kSmallMessagesBytes)
-      continue;
+    if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) continue;
+    Endpoint peer = socket_end(fd, ::getpeername);
+    if (!is_own(fd, peer) || ::ioctl(fd, SIOCOUTQ, &queued) != 0) continue;
+    const bool has_backlog = queued > kSmallMessagesBytes;
     // A peer that does not read still acknowledges the probes of its closed window.
-    const bool advances = info.tcpi_unacked > 0 ? info.tcpi_last_ack_recv < kAcknowledgedWithinMs
-                                                : info.tcpi_last_data_sent < kSentWithinMs;
-    backlogs.push_back({fd, socket_end(fd, ::getpeername), info.tcpi_bytes_acked, advances});
+    const bool moves = info.tcpi_unacked > 0 ? info.tcpi_last_ack_recv < kAcknowledgedWithinMs
+                                             : info.tcpi_last_data_sent < kSentWithinMs;
+    sockets.push_back({fd, std::move(peer), Micros{info.tcpi_rtt}, info.tcpi_bytes_acked,
+                       has_backlog, has_backlog && moves});
   }
-  return backlogs;
-}
-
-Nanos longest_round_trip() {
-  Nanos longest{};
-  for (const int fd : list_descriptors()) longest = std::max(longest, tcp_counts(fd).round_trip);
-  return longest;
+  return sockets;
 }
 
 std::vector<int> list_descriptors() {
