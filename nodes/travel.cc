@@ -1,6 +1,6 @@
 // Moving a queue, and handing over a node's jobs. Each repeats its call until the work is complete.
-#include <thread>
 
+#include "core/base/timers/calls.h"
 #include "core/call/hand_over_steps.h"
 #include "core/control/owner_search.h"
 #include "core/queue/queue_table.h"
@@ -8,12 +8,11 @@
 #include "nodes/control/fan_out.h"
 #include "nodes/control/owners.h"
 #include "nodes/runtime/runtime.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace {
 namespace {
 
-constexpr Millis kAskForHeadway = call::HandOverSteps::kAskEvery, kHeadwayAnswers{30'000};
 constexpr Millis kHearsOfQueue{3000}, kLookAtLinkEvery{500};
 
 Result<Headway> read_headway(const Bytes& body) {
@@ -26,9 +25,7 @@ MonoTime after_or_never(std::optional<Millis> timeout) {
 }
 
 bool may_wait_on(MonoTime deadline) {
-  if (runtime::mono_now() >= deadline || runtime::interrupted()) return false;
-  std::this_thread::sleep_for(kAskForHeadway);
-  return true;
+  return runtime::Poll(call::HandOverSteps::kAskEvery, deadline).pause();
 }
 
 // Other failures are left to the hand-over, which meets them too.
@@ -65,7 +62,7 @@ Error has_not_moved(const std::string& queue, const Headway& headway, bool begun
 Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
                           std::optional<Millis> timeout) {
   const auto deadline = after_or_never(timeout), heard_by = after_or_never(kHearsOfQueue);
-  const control::Line ask{target_, kHeadwayAnswers};
+  const control::Line ask{target_, timers::kCallTimeout};
   control::FanOut nodes(ask.target, ask.timeout);
   const auto next =
       job::check_queue_name(name)
@@ -100,7 +97,7 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
 Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> timeout) {
   if (auto good = job::check_queue_name(name); !good) return fail(good.error());
   const auto deadline = after_or_never(timeout);
-  const control::Line ask{target_, kHeadwayAnswers};
+  const control::Line ask{target_, timers::kCallTimeout};
   bool cancelled = false;
   for (call::MoveQueue call{.name = name, .step = call::MoveQueue::Step::kCancel};;) {
     const auto headway = ask(call).and_then(read_headway);
@@ -124,7 +121,7 @@ Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> 
 Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   using Step = call::HandOver::Step;
   call::HandOverSteps steps(after_or_never(options.drain), options.timeout);
-  const control::Line ask{runtime_, kHeadwayAnswers};
+  const control::Line ask{runtime_, timers::kCallTimeout};
   const auto stay = [&](const Error& why) {
     static_cast<void>(ask(call::HandOver{Step::kStay}));
     return fail(why.code,

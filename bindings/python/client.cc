@@ -15,6 +15,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/settings.h"
 #include "core/base/pinned_address.h"
+#include "core/base/timers/shutdown.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
@@ -119,7 +120,7 @@ py::object leaf_advice(const NodeObject& node) {
 }
 
 void close_client(OpenClient& self, const py::object& drain) {
-  self.close(drain.is_none() ? OpenClient::kDrain : to_millis(drain, "drain"));
+  self.close(drain.is_none() ? timers::kDrain : to_millis(drain, "drain"));
   if (PyErr_Occurred() != nullptr) throw py::error_already_set();
 }
 

@@ -14,6 +14,7 @@
 
 #include "bindings/python/instances.h"
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "headrace/params.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
@@ -64,7 +65,7 @@ py::object from_time(WallTime time);                           // aware, UTC
 Millis to_millis(py::handle object, const char* what);
 std::optional<Millis> to_millis_or_none(py::handle object, const char* what);
 // For a call that begins now. None means `usual` from the last progress.
-Deadline to_deadline(py::handle timeout, Millis usual = Millis{30'000});
+Deadline to_deadline(py::handle timeout, Millis usual = timers::kCallTimeout);
 
 // The bytes of any buffer, uncopied for as long as this lives.
 class Buffer {

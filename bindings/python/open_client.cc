@@ -6,6 +6,7 @@
 #include "bindings/python/callbacks.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/greenlets.h"
+#include "core/base/timers/shutdown.h"
 #include "nodes/client/connection.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/thread.h"
@@ -69,7 +70,7 @@ void OpenClient::close(Millis drain) {
 }
 
 void OpenClient::close_all() {
-  const auto deadline = runtime::mono_now() + kDrain;
+  const auto deadline = runtime::mono_now() + timers::kDrain;
   for (const auto& one : std::exchange(used_clients(), {})) {
     const auto open = one.lock();
     if (open) open->close(std::chrono::ceil<Millis>(deadline - runtime::mono_now()));

@@ -15,8 +15,6 @@ namespace headrace::python {
 
 class OpenClient final : public Host, public std::enable_shared_from_this<OpenClient> {
  public:
-  static constexpr Millis kDrain{5'000};
-
   // `is_default` says that the program has named no node.
   OpenClient(ClientOptions options, bool is_default)
       : options_(std::move(options)), is_default_(is_default) {}

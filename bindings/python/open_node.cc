@@ -19,6 +19,7 @@
 #include "bindings/python/greenlets.h"
 #include "bindings/python/open_client.h"
 #include "bindings/python/worker/supervised_node.h"
+#include "core/base/timers/shutdown.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
@@ -265,10 +266,10 @@ void OpenNode::close_all() {
   for (auto* node : open_nodes()) {
     if (node->forks_ != forks() || (node->closing_ && node->closing_->left_some())) continue;
     node->stop();
-    if (!node->closing_) node->start_closing(kDrain);
+    if (!node->closing_) node->start_closing(timers::kDrain);
     closings.emplace(node->name_, node->closing_);
   }
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), kDrain + kExitPatience);
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), timers::kDrain + kExitPatience);
   std::set<std::string> left;
   {
     const GilRelease release;

@@ -12,6 +12,7 @@
 
 #include "bindings/python/host.h"
 #include "bindings/python/interpreter.h"
+#include "core/base/timers/shutdown.h"
 #include "headrace/node.h"
 
 namespace headrace::python {
@@ -20,7 +21,6 @@ struct Closing;  // a close that is under way or over
 
 class OpenNode final : public Host {
  public:
-  static constexpr Millis kDrain{5'000};
 
   // Waits for the store to open; Ctrl-C ends that.
   static std::shared_ptr<OpenNode> open(NodeOptions options);
@@ -41,7 +41,7 @@ class OpenNode final : public Host {
   std::shared_ptr<Kept> keep(PyObject* function);
 
   // Warns of callbacks that still run. A second close waits for the first.
-  void close(Millis drain = kDrain);
+  void close(Millis drain = timers::kDrain);
   void run();                // until stop(), close(), SIGTERM or Ctrl-C
   void stop();
 

@@ -14,6 +14,7 @@
 #include <optional>
 #include <unordered_map>
 
+#include "core/base/timers/calls.h"
 #include "core/call/calls.h"
 #include "headrace/limits/node.h"
 
@@ -47,10 +48,9 @@ class AddOrder final {
   MonoTime repeat_at() const { return repeat_at_; }
   // The receiver may only be slow, so few adds are repeated at first, and more with each answer.
   void time_out() { go_back(kProbeBytes); }
-  void keep_waiting(MonoTime now, Millis span = kRepeatAfter) { repeat_at_ = now + span; }
+  void keep_waiting(MonoTime now, Millis span = timers::kRepeatEvery) { repeat_at_ = now + span; }
 
  private:
-  static constexpr Millis kRepeatAfter{1'000};
   // A full link drops its oldest frames, which are the ones that all later adds wait for. So from
   // a repeat on, until all adds are answered, no more is in flight than a link holds.
   static constexpr std::size_t kWindowBytes = limits::kLinkBytes / 2;

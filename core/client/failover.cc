@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
 #include "core/base/text.h"
+#include "core/base/timers/replicas.h"
 #include "core/wire/released_errors.h"
 
 namespace headrace::client {
@@ -10,8 +12,7 @@ namespace {
 
 constexpr Millis kNodeIsSilent{2000};  // Without any frame after a hello.
 constexpr Millis kSearchAgain{250};
-constexpr Millis kNodeIsCutOff{4000};  // From its replica set. That is longer than a failover.
-constexpr Millis kLookForSetAtLeastEvery{30'000};
+constexpr Backoff kLooksForSet{kRepeatEvery, Millis{30'000}};
 constexpr Millis kChangesFinishWithin{1000};
 
 }  // namespace
@@ -58,7 +59,7 @@ MonoTime Failover::next_decision(const CallTable& calls, bool subscribes) const 
     auto due = unheard_since_ ? *unheard_since_ + kNodeIsSilent : kNever;
     if (!calls.empty()) {
       due = std::min(due, node_.parks_calls() ? MonoTime{} : stalls_.due());
-      if (owner_away_since_) due = std::min(due, *owner_away_since_ + kNodeIsCutOff);
+      if (owner_away_since_) due = std::min(due, *owner_away_since_ + timers::kNodeIsCutOff);
     }
     if (node_.fit == OwnerRule::Fit::kAllowed && node_.greeting.outside_set)
       due = std::min(due, look_for_set_at_);
@@ -111,7 +112,7 @@ void Failover::plan_search(MonoTime now) {
 Failover::Decision Failover::weigh(MonoTime now, const Result<FoundNode>& found,
                                    const CallTable& calls) {
   look_for_set_at_ = now + look_for_set_every_;
-  look_for_set_every_ = std::min(2 * look_for_set_every_, kLookForSetAtLeastEvery);
+  look_for_set_every_ = kLooksForSet.after(look_for_set_every_);
   const auto reaches = [&](const NodeId& owner) {
     return found && found->greeting.owner == owner && !found->greeting.owner_away;
   };
@@ -127,7 +128,7 @@ Failover::Decision Failover::weigh(MonoTime now, const Result<FoundNode>& found,
   }
   if (is_stuck(now) && reaches(node_.greeting.owner)) return Decision::kMove;
   stalls_.stop_timers();
-  if (owner_away_since_) owner_away_since_ = now - kNodeIsCutOff + kRepeatEvery;
+  if (owner_away_since_) owner_away_since_ = now - timers::kNodeIsCutOff + kRepeatEvery;
   if (!node_.parks_calls()) return Decision::kNone;
   search_again_at_ = now + kRepeatEvery;
   return node_.rule.is_hopeless(node_.greeting) ? Decision::kOwnerMissing : Decision::kNone;

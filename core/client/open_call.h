@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "core/call/calls.h"
 #include "core/wire/frame.h"
 
 namespace headrace::client {
 
-// The interval between hellos, between repeats of a call, and between signs of life.
-inline constexpr Millis kRepeatEvery{1000};
+using timers::kRepeatEvery;
 
 struct Request {
   using Done = std::function<void(Result<Answer> answer)>;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/reason.h"
+#include "core/base/timers/calls.h"
 #include "core/base/utf8.h"
 #include "core/client/repeat_rules.h"
 #include "core/wire/kinds.h"
@@ -13,8 +14,6 @@
 namespace headrace::client {
 namespace {
 
-// After this long without a sign of life, the node may have dropped the subscriptions.
-constexpr Millis kSubscriptionsExpire{3000};
 constexpr Millis kAskForRevocations{10'000};
 constexpr std::size_t kMostOpenHellos = 16;
 constexpr std::size_t kMostBlobs = 64;
@@ -255,7 +254,7 @@ void Session::say_hello(MonoTime now) {
 }
 
 void Session::say_alive(MonoTime now) {
-  const bool may_have_expired = now - std::exchange(alive_at_, now) > kSubscriptionsExpire;
+  const bool may_have_expired = now - std::exchange(alive_at_, now) > timers::kSubscribeAgainAfter;
   if (!is_in_use()) return;
   frames_.write_alive();
   if (may_have_expired) renew_subscriptions();

@@ -4,13 +4,14 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/base/timers/replicas.h"
+
 namespace headrace::client {
 namespace {
 
 enum StallGroup : std::uint8_t { kAdds, kLookups, kRecords, kSearches };
 
-// Both count from the first repeat, a second after the call. A failover takes less time.
-constexpr Millis kCallStalls{3000};
+// It counts from the first repeat, like timers::kCallStalls.
 constexpr Millis kSearchStalls{9000};
 constexpr Millis kStallIsForgotten{30'000};
 constexpr std::size_t kSlowLinkBytesPerMilli = 256;
@@ -41,8 +42,8 @@ void StallWatch::on_unanswered(MonoTime now, const call::Any& call, std::size_t 
   const Millis transfer{static_cast<Millis::rep>(bytes / kSlowLinkBytesPerMilli)};
   group.since = std::min(group.since, now);
   group.last = now;
-  group.allowed =
-      std::max(group.allowed, (*index == kSearches ? kSearchStalls : kCallStalls) + transfer);
+  group.allowed = std::max(group.allowed,
+                           (*index == kSearches ? kSearchStalls : timers::kCallStalls) + transfer);
 }
 
 void StallWatch::on_answered(const call::Any& call) {

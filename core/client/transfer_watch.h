@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/base/timers/calls.h"
 #include "headrace/time.h"
 
 namespace headrace::client {
@@ -57,7 +58,7 @@ class TransferWatch final {
  private:
   static constexpr Millis kAnswerFollowsWithin{1'250}, kLongestGap{3'000};
   static constexpr std::uint64_t kManyBytes = 2048;
-  static constexpr Millis kStalledAfter{10'000}, kLongestHold{120'000};
+  static constexpr Millis kLongestHold{120'000};
 
   struct Abandoned {
     std::uint64_t call, copy;
@@ -65,7 +66,7 @@ class TransferWatch final {
   };
 
   MonoTime end_of_hold(MonoTime began) const {
-    return std::min(began + kLongestHold, std::max(began, sent_at_) + kStalledAfter);
+    return std::min(began + kLongestHold, std::max(began, sent_at_) + timers::kTransferStall);
   }
 
   Counts last_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "core/base/backoff.h"
 #include "core/base/utf8.h"
 #include "core/control/job_scan.h"
 #include "core/control/selected_parents.h"
@@ -11,7 +12,7 @@
 namespace headrace::control {
 namespace {
 
-constexpr Millis kFirstPauseForMovingJobs{20}, kLongestPauseForMovingJobs{1'000};
+constexpr Backoff kPausesForMovingJobs{Millis{20}, Millis{1'000}};
 
 bool names_delayed_jobs(const JobFilter& filter) {
   return filter.state == JobState::kDelayed ||
@@ -96,15 +97,15 @@ class ChangePasses final {
   Result<void> change_listed_jobs() {
     auto good = list(filter_);
     const MonoTime deadline = ask_.deadline_after(ask_.timeout());
-    for (Millis pause = kFirstPauseForMovingJobs; good && !chosen_.empty();) {
+    for (unsigned pauses = 0; good && !chosen_.empty();) {
       good = change([this](const JobInfo& job) { return choose_again(job); });
       const bool has_refused_parts = parents_.take_refusals();
       if (!changer_.take_moving_jobs() && !has_refused_parts) break;
       // Only a JobChange waits for jobs that may have been sent to an offline owner.
       const bool waits = ask_.now() < deadline &&
                          (tally_.away.empty() || std::holds_alternative<JobChange>(options_));
-      if (!good || (!waits && pause > kFirstPauseForMovingJobs)) break;
-      ask_.pause(std::exchange(pause, std::min(2 * pause, kLongestPauseForMovingJobs)));
+      if (!good || (!waits && pauses > 0)) break;
+      ask_.pause(kPausesForMovingJobs.after_pauses(pauses++));
     }
     return good;
   }

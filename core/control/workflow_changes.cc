@@ -3,13 +3,12 @@
 #include <algorithm>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/owners.h"
 #include "core/call/workflow/retry.h"
 #include "headrace/workflow.h"
 
 namespace headrace::control {
 namespace {
-
-constexpr Millis kConfirmationRound{500};
 
 // The root of a workflow, or the root's latest copy.
 bool is_root(const JobInfo& job) {
@@ -198,7 +197,7 @@ Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
 Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId>& roots) {
   const auto deadline = ask_.deadline_after(time_to_answer(ask_.timeout()));
   for (;;) {
-    const auto body = ask_(call::ConfirmStops{owner, roots, kConfirmationRound});
+    const auto body = ask_(call::ConfirmStops{owner, roots, timers::kConfirmationRound});
     if (!body) {
       return fail(body.error().code == Code::kClosed ? Code::kClosed : Code::kUnreachable,
                   "the stop is stored and stays in force, but it is not confirmed: " +
@@ -211,7 +210,7 @@ Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId
     if (!reply.refused_kill.empty()) refused_kill_ = reply.refused_kill;
     unconfirmed_.insert(reply.offline.begin(), reply.offline.end());
     if (reply.busy.empty() || !unconfirmed_.empty()) return {};
-    if (ask_.now() + kConfirmationRound / 2 < deadline) continue;
+    if (ask_.now() + timers::kConfirmationRound / 2 < deadline) continue;
     unconfirmed_.insert(reply.busy.begin(), reply.busy.end());
     return {};
   }

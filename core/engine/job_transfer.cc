@@ -1,14 +1,10 @@
 // JobTransfer: packs and sends transfer batches, and applies their outcomes.
 #include "core/engine/job_transfer.h"
 
+#include "core/base/timers/owners.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace {
-namespace {
-
-constexpr Millis kFirstPause{20}, kLongestPause{1000};
-
-}  // namespace
 
 Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
   if (auto opened = owing_.open(turn, store); !opened) return opened;
@@ -115,7 +111,7 @@ bool JobTransfer::keeps_order(Turn& turn, Route& route) {
   if (parts_.is_set || (is_standing(route.aim) && !waits_.is_awaited_by_other_than(route.aim.to)))
     return true;
   if (waits_.prepare_sending(turn, queue, route.aim.to)) return true;
-  send_at_ = std::min<MonoTime>(send_at_, turn.mono + kFirstPause);
+  send_at_ = std::min<MonoTime>(send_at_, turn.mono + timers::kRefusedBatchPauses.first);
   return false;
 }
 
@@ -239,7 +235,7 @@ bool JobTransfer::holds_workflows_back(const Now& now, Route& route,
 
 void JobTransfer::put_off(const Now& now, Route& route, std::string why) {
   route.trouble = std::move(why);
-  route.pause = std::clamp(2 * route.pause, kFirstPause, kLongestPause);
+  route.pause = timers::kRefusedBatchPauses.after(route.pause);
   route.retry_at = now.mono + route.pause;
   reconsider();
 }
@@ -318,7 +314,7 @@ bool JobTransfer::idle() const {
   return std::ranges::none_of(routes_, [&](const auto& one) {
     const Route& route = one.second;
     return route.queue->unfinished > 0 && route.queue->running == 0 &&
-           route.pause < kLongestPause && where().takes_jobs(route.aim.to);
+           route.pause < timers::kRefusedBatchPauses.longest && where().takes_jobs(route.aim.to);
   });
 }
 

@@ -1,9 +1,10 @@
 #include "core/engine/tombstone_sweeper.h"
 
+#include "core/base/timers/calls.h"
+
 namespace headrace {
 namespace {
 
-constexpr std::chrono::seconds kIdsAnsweredWithin{30};
 // Release 0.2 never answers. The tombstones of its jobs expire after the longest default retention.
 constexpr Millis kKeptWithoutAnswer = job::Retention{}.other_age;
 
@@ -56,7 +57,7 @@ void TombstoneSweeper::proceed(Turn& turn) {
     } else {
       call::FindIds question{inquiry.to_ask.back(), {}, !inquiry.retired};
       for (const auto& one : inquiry.tombstones) question.ids.push_back(one.id);
-      answer_by_ = turn.mono + kIdsAnsweredWithin;
+      answer_by_ = turn.mono + timers::kCallTimeout;
       return ask_(std::move(question),
                   [this, asked = questions_](Turn& later, const Result<Bytes>& answer) {
                     if (answer && asked == questions_) answered(later, *answer);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/base/timers/events.h"
 #include "core/event/event_id.h"
 #include "core/wire/event.h"
 #include "core/wire/event_extras.h"
@@ -19,7 +20,6 @@ namespace {
 constexpr Millis kResumeEvery{10};  // while a queue that holds back may stop moving
 // Then others get their turn: some milliseconds.
 constexpr std::size_t kBatchesPerTurn = 1024;
-constexpr Millis kPieceIdle{10'000};  // longer than a sender keeps what does not move
 constexpr std::size_t kExpectAtMost = 512;
 constexpr Millis kCountEvery{1'000};  // those who send
 constexpr std::size_t kSpareBatches = 16;
@@ -402,7 +402,7 @@ bool EventIntake::take_event(Source& source, const EventOrigin& origin,
 void EventIntake::take_piece(Source& source, const wire::BlobPiece& piece, MonoTime now) {
   source.window.report();  // its sender has few pieces under way
   source.piece_at = now;
-  idle_at_ = std::min(idle_at_, now + kPieceIdle);
+  idle_at_ = std::min(idle_at_, now + timers::kEventPiecesKept);
   if (piece.offset > 0 || make_room(source, piece.total)) source.blobs.add(piece);
 }
 
@@ -426,9 +426,9 @@ void EventIntake::drop_idle(MonoTime now) {
   idle_at_ = kNever;
   for (const auto& [node, source] : sources_) {
     // What is held back may hold their rest.
-    const bool idle = source->pending.empty() && now >= source->piece_at + kPieceIdle;
+    const bool idle = source->pending.empty() && now >= source->piece_at + timers::kEventPiecesKept;
     if (idle) drop_unfinished(*source);
-    if (source->blobs.size() > 0) idle_at_ = now + kPieceIdle;
+    if (source->blobs.size() > 0) idle_at_ = now + timers::kEventPiecesKept;
   }
 }
 

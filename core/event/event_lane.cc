@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "core/base/timers/events.h"
 #include "core/wire/blob.h"
 #include "core/wire/event_frame.h"
 #include "core/wire/kinds.h"
@@ -22,7 +23,6 @@ constexpr std::size_t kOvershoot = 4096;
 
 constexpr unsigned kLooks = 2;
 constexpr std::size_t kPieceFieldBytes = 40;
-constexpr Millis kSilence{5'000};  // a piece on a link of half a megabit a second
 
 constexpr std::size_t kLargeEventBytes = limits::kBatchBytes / 2;
 // One frame is on its way while the receiver answers the other.
@@ -59,7 +59,7 @@ void EventLane::look(MonoTime now) {
   if (refused_since_) at = std::min(at, *refused_since_ + kLaneStall);
   looks_ = at == std::exchange(stall_at_, at) && at != kNever ? looks_ + 1 : 0;
   stalled_ = now >= at && looks_ >= kLooks;
-  silent_ = stalled_ && now >= std::max(at, sending_at) + kSilence;
+  silent_ = stalled_ && now >= std::max(at, sending_at) + timers::kLaneSilence;
 }
 
 bool EventLane::passes(std::string_view topic, std::size_t cost) const {

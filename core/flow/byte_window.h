@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/base/timers/events.h"
 #include "core/wire/window.h"
 #include "headrace/ids.h"
 #include "headrace/limits/windows.h"
@@ -26,14 +27,10 @@
 
 namespace headrace {
 
-// A window that is full and has not moved for so long has stalled. A receiver on a busy machine may have
-// to wait for the CPU nearly as long; publishers wait for one that was stopped once, and no longer than
-// their usual time-out.
-inline constexpr Millis kLaneStall{800};
+using timers::kLaneProgress, timers::kLaneStall;
 // A window that was not answered yet. Its node is a member, but may be only just connecting, or not
 // have heard of this one.
 inline constexpr Millis kLaneOpening{5'000};
-inline constexpr Millis kLaneProgress{20};  // how often a receiver that holds back says it moves
 
 class ByteWindowSender final {
  public:

@@ -5,6 +5,7 @@
 // place is not reused for 1.1 leases. Any other job keeps running while its owner is unreachable.
 #pragma once
 
+#include "core/base/timers/leases.h"
 #include "core/job/queues/lane.h"
 
 namespace headrace::job {
@@ -33,7 +34,6 @@ struct RunningJob {
   std::uint32_t key_hash = 0;
 };
 
-// For how long such a job keeps its place after the last message from its consumer.
-inline Millis place_is_kept_for(Millis lease) { return lease * 11 / 10; }
+using timers::place_is_kept_for;
 
 }  // namespace headrace::job

@@ -35,7 +35,7 @@ struct Terms {
   // Whether the run begins only when its first report has been answered.
   bool asks() const { return fenced || alone; }
   // The time that a handler gets to react to `stopping` before the next job of its order may begin.
-  Millis grace() const { return in_order ? lease * 3 / 10 : Millis{}; }
+  Millis grace() const { return in_order ? timers::time_to_stop(lease) : Millis{}; }
   bool is_timed() const {
     return asks() || start_within + time_limit + soft_time_limit != Millis{};
   }

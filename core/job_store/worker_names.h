@@ -20,10 +20,6 @@
 
 namespace headrace::job {
 
-// A store cannot dial its leaves. After the store's restart, each leaf must notice the loss, look
-// up the store's address and wait for its turn.
-inline constexpr std::chrono::seconds kLeavesReturnWithin{15};
-
 class WorkerNames final {
  public:
   using IsPresent = std::function<bool(const NodeId&)>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/backoff.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {
@@ -108,8 +109,8 @@ void Adverts::ask(const MemberRecord& member, Pull& pull) {
 void Adverts::request(const MemberRecord& member, const MemberRecord& from, Pull& pull) {
   pull.asked = from.id();
   // Ever less often, up to half a minute, what nobody can give.
-  const auto longer = 1 << std::min(pull.tries / (kPatience + 1), 5u);
-  pull.deadline = shared_.now + shared_.profile.reply_timeout * longer;
+  const Backoff waits{shared_.profile.reply_timeout, 32 * shared_.profile.reply_timeout};
+  pull.deadline = shared_.now + waits.after_pauses(pull.tries / (kPatience + 1));
   const auto have = version(member.id());
   shared_.send(from, wire::AdvertGet{member.id(), member.life->incarnation, have, pull.next_chunk,
                                      shared_.self().about().control_endpoint,

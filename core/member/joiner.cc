@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/backoff.h"
 #include "core/base/utf8.h"
 #include "headrace/limits/membership.h"
 
@@ -71,10 +72,8 @@ void Joiner::dial(Contact& contact) {
                 "listens on this network, and that firewalls allow connections in both directions");
   }
   const auto& profile = shared_.profile;
-  const auto doubled = profile.hello_backoff * (1 << std::min(contact.attempts, 16u));
-  contact.attempts += 1;
-  contact.next_at =
-      shared_.now + shared_.jittered(std::min<Nanos>(doubled, profile.hello_backoff_max));
+  const Backoff pauses{profile.hello_backoff, profile.hello_backoff_max};
+  contact.next_at = shared_.now + shared_.jittered(pauses.after_pauses(contact.attempts++));
   if (contact.stores.empty()) contact.round = say_hello(contact.endpoint, shared_.table.find(contact.id));
   for (const NodeId& id : contact.stores) contact.round = say_hello(contact.endpoint, shared_.table.find(id), id);
 }

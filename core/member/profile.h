@@ -5,6 +5,7 @@
 
 #include <cstddef>
 
+#include "core/base/timers/leases.h"
 #include "headrace/time.h"
 
 namespace headrace {
@@ -46,7 +47,7 @@ struct Profile {
   // A leaf and a store each judge the other by its silence alone.
   Millis leaf_ping_interval{1'000};
   Millis leaf_suspect_after{3'000};
-  Millis leaf_dead_after{6'000};
+  Millis leaf_dead_after = timers::kLeafIsDeadAfter;
   Millis leaf_dead_after_close{2'000};  // From the end of the leaf's control connection.
 
   static Profile lan() { return {}; }

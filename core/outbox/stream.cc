@@ -1,5 +1,6 @@
 #include "core/outbox/stream.h"
 
+#include "core/base/backoff.h"
 #include "core/wire/blob.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
@@ -7,8 +8,7 @@
 namespace headrace::outbox {
 namespace {
 
-constexpr Millis kPatience{500};  // The timeout for an ack, which doubles with each silence.
-constexpr unsigned kDoublings = 3;
+constexpr Backoff kAckTimeouts{Millis{500}, Millis{4'000}};
 
 }  // namespace
 
@@ -131,7 +131,7 @@ void Stream::move(Turn& turn) {
   }
   const Number acked = head().stream.acked;
   if (phase_ == Phase::kOpen && (told_.window == 0 ? head().tail : sent_) <= acked) return;
-  const auto due = [this] { return asked_ + kPatience * (1 << std::min(silences_, kDoublings)); };
+  const auto due = [this] { return asked_ + kAckTimeouts.after_pauses(silences_); };
   if (turn.mono >= due()) {
     ++silences_;
     open(turn);

@@ -1,6 +1,7 @@
 #include "core/peer/node_service.h"
 
 #include "core/base/check.h"
+#include "core/base/timers/leases.h"
 #include "core/engine/move_report.h"
 #include "core/engine/store_parts.h"
 #include "core/peer/add_readiness.h"
@@ -13,7 +14,7 @@ using ServiceParts = NodeService::Parts;
 // A store that has restarted knows its leaves only once they have dialled it again.
 bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
   const Membership& membership = node.membership;
-  return node.turn.mono - membership.find(node.config.id)->since < job::kLeavesReturnWithin &&
+  return node.turn.mono - membership.find(node.config.id)->since < timers::kLeavesReturnWithin &&
          parts.owner->queries().worker_names().misses_any(
              [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
 }

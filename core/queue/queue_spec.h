@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/timers/leases.h"
 #include "core/selector/selector.h"
 #include "headrace/job.h"
 #include "headrace/topic.h"
@@ -17,8 +18,7 @@ inline constexpr std::string_view kDefaultQueue = "default";
 // A node with this tag takes jobs only from the queues that the value lists, separated by commas.
 inline constexpr std::string_view kQueuesTag = "headrace.queues";
 inline constexpr std::uint64_t kNoLimit = UINT64_MAX;
-// How long an owner waits by default for a message about a job that it has dispatched.
-inline constexpr std::chrono::seconds kLease{30};
+using timers::kLease;
 // How long a job may keep a slot idle while it waits for its queue's rate.
 inline constexpr Millis kLongestStartWait{100};
 

@@ -44,11 +44,9 @@ TaskOptions with_option(TaskOptions task, std::string_view name, OptionValue& va
 
 }  // namespace
 
-Millis Backoff::pause(unsigned failed, double unit) const {
-  const Millis limit = std::max(first, longest);
-  Millis doubled = first;
-  for (unsigned i = 1; i < failed && doubled > Millis{0} && doubled < limit; ++i) doubled *= 2;
-  return std::chrono::floor<Millis>(std::min(doubled, limit) * (0.75 + unit / 2));
+Millis retry_delay(const Backoff& backoff, unsigned failed, double unit) {
+  return std::chrono::floor<Millis>(backoff.after_pauses(std::max(failed, 1U) - 1) *
+                                    (0.75 + unit / 2));
 }
 
 Result<void> TaskTable::read(const ParamSet& record) {

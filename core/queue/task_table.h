@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/backoff.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
@@ -32,13 +33,8 @@ struct TaskOptions {
   std::vector<std::string> on_failure{};  // The topics of the failure hooks.
 };
 
-// The delays between the attempts at a job.
-struct Backoff {
-  Millis first{}, longest{};
-
-  // The delay before attempt `failed` + 1. It doubles, with 25% jitter from `unit` in [0, 1).
-  Millis pause(unsigned failed, double unit) const;
-};
+// The delay before attempt `failed` + 1 at a job, with 25% jitter from `unit` in [0, 1).
+Millis retry_delay(const Backoff& backoff, unsigned failed, double unit);
 
 class TaskTable final {
  public:

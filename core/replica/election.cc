@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
+#include "core/base/timers/replicas.h"
+
 namespace headrace::replica {
 namespace {
 
-constexpr Millis kStandSpread{1'000};
-constexpr Millis kPreVoteRound{300};  // And up to twice as long.
-constexpr Millis kVoteRound{500};     // The same. Doubles with each failure, for slow disks.
-constexpr unsigned kMostDoublings = 4;
+constexpr Millis kPreVoteRound{300};                        // And up to twice as long.
+constexpr Backoff kVoteRounds{Millis{500}, Millis{8'000}};  // The same. They grow for slow disks.
 
 }  // namespace
 
@@ -21,8 +22,9 @@ void Election::wait(Millis extra) {
   if (self_.hears_primary()) failures_ = 0;
   stand_at_ = self_.turn.mono;
   // No other replica can hold a lease, because a primary never removes itself.
-  stand_at_ += self_.is_sole_voter() ? Nanos{extra}
-                                     : extra + limits::kReplicaSilence + between({}, kStandSpread);
+  stand_at_ += self_.is_sole_voter()
+                   ? Nanos{extra}
+                   : extra + limits::kReplicaSilence + between({}, timers::kCandidateSpread);
   if (self_.config().members.empty()) stand_at_ = kNever;
 }
 
@@ -40,8 +42,7 @@ void Election::campaign(VoteRequest::Why why) {
   const bool real = why != VoteRequest::Why::kPreVote;
   if (real) self_.enter_term(self_.ballot.term + 1, self_.ballot.id);
   stage_ = real ? Stage::kVote : Stage::kPreVote;
-  const Nanos round = real ? kVoteRound * (1 << std::min(failures_++, kMostDoublings))  //
-                           : kPreVoteRound;
+  const Nanos round = real ? kVoteRounds.after_pauses(failures_++) : kPreVoteRound;
   stand_at_ = self_.turn.mono + between(round, 2 * round);
   granted_ = {self_.options.host};
   const VoteRequest request{why, self_.log.last(), self_.log.last_term()};

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/base/timers/replicas.h"
+
 namespace headrace::replica {
 namespace {
 
-constexpr Millis kTransferWithin{2'000};
 constexpr Millis kDisbandFor{600};  // Long enough to repeat the notice a few times.
 constexpr Millis kTellFormerEvery{2'000};
 constexpr Millis kRepeatRemovalWithin{10'000};  // A later request counts as a new one.
@@ -243,7 +244,7 @@ Result<void> Primary::transfer(const NodeId& host) {
                     ? "node " + member->name + " is offline, or its replica is not up to date"
                     : "no such host has an up-to-date replica");
   }
-  transfer_ = Transfer{to, self_.turn.mono + kTransferWithin};
+  transfer_ = Transfer{to, self_.turn.mono + timers::kResignWithin};
   return {};
 }
 

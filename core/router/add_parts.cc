@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "core/base/reason.h"
+#include "core/base/timers/calls.h"
 #include "core/router/caller_identity.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -16,7 +17,6 @@ constexpr std::size_t kFieldBytes = 48;  // of a job on the wire, beside its tex
 constexpr std::size_t kCallBytes = 64;   // of a call on the wire, beside its jobs, at most
 constexpr std::size_t kMessageBytes = wire::kMessageBytes - 1024 - kIdentityBytes;
 constexpr std::size_t kPartBytes = 4 << 20;
-constexpr std::chrono::seconds kPartSilence{30};
 
 // The size of a job's extras in memory is quick to compute, but is often several times too high.
 enum class Estimate : std::uint8_t { kQuick, kClose };
@@ -138,7 +138,7 @@ AddParts::Adds::iterator AddParts::erase(Adds::iterator add) {
 
 void AddParts::forget_silent(MonoTime now, const LargePayloads& payloads) {
   for (auto at = adds_.begin(); at != adds_.end();) {
-    const MonoTime since = now - kPartSilence;
+    const MonoTime since = now - timers::kForwardedCallTimeout;
     const bool is_silent =
         at->second.heard <= since && !payloads.is_arriving(at->second.source, since);
     at = is_silent ? erase(at) : std::next(at);

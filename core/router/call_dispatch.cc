@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/random_id.h"
+#include "core/base/timers/calls.h"
 #include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
@@ -15,9 +16,6 @@ namespace headrace {
 namespace {
 
 constexpr Millis kTellDeclaredAfter{100};  // a program may declare thousands, one by one
-constexpr Millis kHelloWait{30'000};
-// A store always answers in the end, so callers give it no deadline. Another node may not answer.
-constexpr Millis kOwnerAnswers{30'000};
 
 template <typename Call>
 NodeId addressee_of(const Call& call) {
@@ -170,7 +168,7 @@ void CallRouter::pass_on(Ticket ticket, call::HandOver&, const NodeId&) {
 }
 
 void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)> then) {
-  const Ticket hello = pending_calls_.open({}, turn_.mono + kHelloWait);
+  const Ticket hello = pending_calls_.open({}, turn_.mono + timers::kCallTimeout);
   pending_calls_.at(hello).then = [then = std::move(then)](const Answer& answer) {
     then(std::get<Greeting>(answer));
   };
@@ -202,8 +200,9 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
       if (!to.is_zero() || !routing_.goes_to_owner(open.caller, call))
         return serve_at_store(ticket, call);
       const bool waits = std::holds_alternative<call::WaitJob>(call);
+      // A store always answers in the end, so callers give it no deadline. Another node may not answer.
       if (open.deadline == kNever && !waits)
-        pending_calls_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
+        pending_calls_.set_deadline(ticket, turn_.mono + timers::kCallTimeout);
       return pass_on(ticket, which, to);
     }
     const NodeId next =

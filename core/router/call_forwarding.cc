@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/base/reason.h"
+#include "core/base/timers/calls.h"
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/add_parts.h"
@@ -16,9 +17,6 @@ namespace {
 constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
 constexpr Millis kPieceWithin{3'000};
-constexpr Millis kOwnerWait{20'000};  // then it is asked again
-// The owner keeps a wait this long after its deadline here, because another round may follow.
-constexpr Millis kWaitOutlasts{2'000};
 
 // Whether a retired store that has done the call accepts its repeat. The store knows a list of jobs
 // only in part if one of them was the duplicate of a unique job.
@@ -154,7 +152,7 @@ void CallRouter::resume_calls() {
 }
 
 void CallRouter::ask_owner(Ticket ticket) {
-  pending_calls_.ask_at(ticket, turn_.mono + kAskAgain);
+  pending_calls_.ask_at(ticket, turn_.mono + timers::kRepeatEvery);
   send_call(ticket);
 }
 
@@ -184,9 +182,11 @@ void CallRouter::send_call(Ticket ticket) {
     }
   }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) {
-    const auto left = std::clamp(call.deadline, turn_.mono, turn_.mono + kOwnerWait) - turn_.mono;
+    const auto left =
+        std::clamp(call.deadline, turn_.mono, turn_.mono + timers::kLongestPatience) - turn_.mono;
     wait->patience = call.waits
-                         ? std::min(kOwnerWait, std::chrono::ceil<Millis>(left) + kWaitOutlasts)
+                         ? std::min(timers::kLongestPatience,
+                                    std::chrono::ceil<Millis>(left) + timers::kWaitOutlastsRound)
                          : Millis{0};
     wait->result_bytes = call.caller.result_bytes_to_read();
   } else if (auto* get = std::get_if<call::GetJob>(&*call.question)) {
@@ -261,18 +261,18 @@ bool CallRouter::makes_progress(const PendingCalls::Entry& call) const {
   constexpr unsigned kMostCopies = 3;
   if (call.caller.has_fixed_deadline || call.waits) return false;
   if (call.state != PendingCalls::State::kAsked) return false;
-  if (turn_.mono < call.advanced_at + 2 * Receipts::kStalledAfter) return true;
+  if (turn_.mono < call.advanced_at + 2 * timers::kTransferStall) return true;
   if (call.lane == wire::Lane::kData) {
     // The first receipt comes only after a whole piece, which a slow link takes long to carry.
     const auto piece = std::min(call::bytes_of(*call.question), limits::kChunkBytes);
-    const Millis time_for_piece(static_cast<std::size_t>(Receipts::kStalledAfter.count()) * piece /
+    const Millis time_for_piece(static_cast<std::size_t>(timers::kTransferStall.count()) * piece /
                                 limits::kChunkBytes);
     const bool has_just_begun = turn_.mono < call.sent + time_for_piece;
     return call.copies <= kMostCopies &&
            (has_just_begun || node_.receipts.advances(turn_.mono, call.asked_of)) &&
            node_.receipts.is_in_transit(turn_.mono, call.asked_of, call.lane, call.sent);
   }
-  return payloads_.is_arriving(Bytes(call.asked_of.raw()), turn_.mono - Receipts::kStalledAfter);
+  return payloads_.is_arriving(Bytes(call.asked_of.raw()), turn_.mono - timers::kTransferStall);
 }
 
 // No answer came for a while. A large one may be on its way: asked again, the owner would send it again, and push it out
@@ -307,7 +307,7 @@ void CallRouter::ask_again(Ticket ticket) {
   }
   if (!may_repeat(call)) return pending_calls_.ask_at(ticket, turn_.mono + Receipts::kAskAgain);
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(ticket);
-  pending_calls_.ask_at(ticket, turn_.mono + kAskAgain);
+  pending_calls_.ask_at(ticket, turn_.mono + timers::kRepeatEvery);
 }
 
 void CallRouter::part_arrived(Ticket ticket, BytesView body) {

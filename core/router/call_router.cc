@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/reason.h"
+#include "core/base/timers/calls.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/job/info_codec.h"
@@ -17,8 +18,7 @@
 namespace headrace {
 namespace {
 
-constexpr std::chrono::seconds kRemoteWait{30};  // the most that a caller elsewhere is waited for
-constexpr std::chrono::seconds kLastLook{10};    // for the answer to whoever has waited in vain
+constexpr std::chrono::seconds kLastLook{10};  // for the answer to whoever has waited in vain
 // What is told of jobs beside that which release 0.1 tells: no answer fails for it.
 constexpr std::size_t kDetails = 2 << 20;
 // Larger replies go over the data lane between nodes.
@@ -99,7 +99,7 @@ void CallRouter::ask(CallNumber number, call::Any call, Deadline deadline) {
 
 void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then,
                          std::function<void(const Error&)> failed) {
-  const auto ticket = pending_calls_.open({}, turn_.mono + kRemoteWait);
+  const auto ticket = pending_calls_.open({}, turn_.mono + timers::kForwardedCallTimeout);
   pending_calls_.at(ticket).then = std::move(then);
   pending_calls_.at(ticket).failed = std::move(failed);
   dispatch(ticket, call);
@@ -184,9 +184,10 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
       return true;
     }
   }
-  auto deadline = turn_.mono + kRemoteWait;
+  auto deadline = turn_.mono + timers::kForwardedCallTimeout;
   if (const auto* wait = std::get_if<call::WaitJob>(&*call)) {
-    deadline = turn_.mono + std::clamp<Millis>(wait->patience, Millis{0}, kRemoteWait);
+    deadline =
+        turn_.mono + std::clamp<Millis>(wait->patience, Millis{0}, timers::kForwardedCallTimeout);
     if (asked) {  // whoever waits for a job asks again while it does
       if (pending_calls_.at(*asked).waits) pending_calls_.set_deadline(*asked, deadline);
       return true;
@@ -379,7 +380,7 @@ void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
 void CallRouter::tick() {
   for (const auto ticket : pending_calls_.take_overdue(turn_.mono)) {
     makes_progress(pending_calls_.at(ticket))
-        ? pending_calls_.set_deadline(ticket, turn_.mono + kAskAgain)
+        ? pending_calls_.set_deadline(ticket, turn_.mono + timers::kRepeatEvery)
         : overdue(ticket);
   }
   for (const auto ticket : pending_calls_.take_to_ask(turn_.mono)) ask_again(ticket);

@@ -168,7 +168,6 @@ class CallRouter final {
   bool weigh_claim(Ticket ticket, const JobInfo& job, const After& after);
   void seek_claims(Ticket ticket, const JobInfo& job, const After& after);
 
-  static constexpr Millis kAskAgain{1000};
   static constexpr Millis kAskNextRelay{250};
 
   NodeContext& node_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/timers/calls.h"
 #include "core/base/words.h"
 #include "core/event/registration/registration.h"
 #include "core/router/call_actions.h"
@@ -14,11 +15,6 @@
 #include "headrace/limits/shares.h"
 
 namespace headrace {
-namespace {
-
-constexpr std::chrono::seconds kClientSilence{10};
-
-}  // namespace
 
 ClientSubscriptions::ClientSubscriptions(Turn& turn, LargePayloads& payloads)
     : turn_(turn),
@@ -47,7 +43,7 @@ Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, std::string
   if (auto admitted = admit(routing_id, holder); !admitted) return admitted;
   Client& client = clients_.at(routing_id);
   client.heard = turn_.mono;
-  next_client_check_ = std::min(next_client_check_, turn_.mono + kClientSilence);
+  next_client_check_ = std::min(next_client_check_, turn_.mono + timers::kClientSilence);
   if (client.subscriptions.contains(call.subscription)) return {};
   if (client.subscriptions.size() >= limits::kClientSubscriptions) {
     return fail(Code::kFull, std::to_string(limits::kClientSubscriptions) +
@@ -131,7 +127,7 @@ void ClientSubscriptions::drop_silent_clients() {
   if (next_client_check_ > turn_.mono) return;
   next_client_check_ = kNever;
   for (auto at = clients_.begin(); at != clients_.end();) {
-    const auto silent = at->second.heard + kClientSilence;
+    const auto silent = at->second.heard + timers::kClientSilence;
     const Bytes client = at->first;
     ++at;
     if (silent <= turn_.mono) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/base/reason.h"
+#include "core/base/timers/calls.h"
 #include "core/context/node_advert.h"
 #include "core/router/call_router.h"
 #include "core/router/lookup_hint.h"
@@ -156,7 +157,8 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
                 (may_be_met || (store_ == nullptr && !node_.membership.ready()));
   if (meets_soon || (may_be_met && call.waits)) {
     call.seeks_anew = true;
-    return pending_calls_.ask_at(ticket, turn_.mono + (meets_soon ? kMeetsAll / 40 : kAskAgain));
+    return pending_calls_.ask_at(ticket,
+                                 turn_.mono + (meets_soon ? kMeetsAll / 40 : timers::kRepeatEvery));
   }
   if (unknown == nullptr) return close_call(ticket, fail(not_found));
   const bool is_owner = !node_.jobs_travel && has_made(unknown->id, job);

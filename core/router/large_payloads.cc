@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/shares.h"
+#include "core/base/timers/calls.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "headrace/limits/shares.h"
@@ -14,8 +15,6 @@ constexpr std::size_t kBlobBytes =
     std::max(4 * limits::kJobPayloadBytes, limits::kEventPayloadBytes);
 constexpr std::size_t kBlobSources = 64;  // all together at most 64 times that: see add_piece
 constexpr std::size_t kAllBlobBytes = 256 << 20;
-// A sender that has died in the middle of a payload must not keep its credential's share.
-constexpr std::chrono::seconds kBlobSilence{60};
 
 }  // namespace
 
@@ -38,7 +37,7 @@ void LargePayloads::add_piece(MonoTime now, const Bytes& source, wire::Reader& i
   if (!decode(in, piece)) return;
   if (piece.offset == 0) {
     std::erase_if(blobs_, [now](const auto& one) {
-      return one.second.blobs.size() == 0 || one.second.piece_at + kBlobSilence <= now;
+      return one.second.blobs.size() == 0 || one.second.piece_at + timers::kPiecesKept <= now;
     });
     if (!has_room(source, holder, piece.total)) return;  // lost: its sender tries again
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/timers/calls.h"
 #include "core/call/calls.h"
 #include "headrace/limits/messages.h"
 
@@ -82,7 +83,7 @@ bool Receipts::may_repeat(Turn& turn, const NodeId& to, wire::Lane lane, Stamp s
 bool Receipts::advances(MonoTime now, const NodeId& to) const {
   const auto at = nodes_.find(to);
   constexpr auto kData = static_cast<std::size_t>(wire::Lane::kData);
-  return at != nodes_.end() && now < at->second.lanes[kData].heard + kStalledAfter;
+  return at != nodes_.end() && now < at->second.lanes[kData].heard + timers::kTransferStall;
 }
 
 bool Receipts::on_answer_sent(Turn& turn, const NodeId& to, std::uint64_t call,

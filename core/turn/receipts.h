@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 
+#include "core/base/timers/calls.h"
 #include "core/turn/turn.h"
 
 namespace headrace {
@@ -22,7 +23,6 @@ class Receipts final {
   // The time of a send, made unique so that it also orders the sends of one turn.
   using Stamp = MonoTime;
   static constexpr Millis kAskAgain{100};
-  static constexpr Millis kStalledAfter{10'000};
 
   // `is_linked` is false for this node itself, and for a node to which nothing is sent at present.
   explicit Receipts(std::function<bool(const NodeId&)> is_linked)
@@ -34,7 +34,7 @@ class Receipts final {
   bool is_in_transit(MonoTime now, const NodeId& to, wire::Lane lane, Stamp sent) const;
   // The opposite of is_in_transit(). Also sends a probe if the receipt is missing.
   bool may_repeat(Turn& turn, const NodeId& to, wire::Lane lane, Stamp sent);
-  // Whether the data lane has delivered a probe within kStalledAfter.
+  // Whether the data lane has delivered a probe within timers::kTransferStall.
   bool advances(MonoTime now, const NodeId& to) const;
 
   // The same for a large answer on the data lane, which its caller asks for again. The first

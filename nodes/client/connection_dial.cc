@@ -3,6 +3,7 @@
 #include <thread>
 #include <utility>
 
+#include "core/base/backoff.h"
 #include "core/base/utf8.h"
 #include "core/trust/pairing_advice.h"
 #include "nodes/client/connection.h"
@@ -16,7 +17,7 @@ namespace headrace::client {
 namespace {
 
 constexpr unsigned kTriesAfterCutOff = 3;
-constexpr Millis kPauseAfterCutOff{50};  // It doubles with each try.
+constexpr Backoff kPausesAfterCutOff{Millis{50}, Millis{200}};
 
 }  // namespace
 
@@ -101,7 +102,7 @@ bool Connection::tries_again() {
     cut_offs_ = 0;
     return false;
   }
-  std::this_thread::sleep_for(kPauseAfterCutOff * (1U << cut_offs_++));
+  std::this_thread::sleep_for(kPausesAfterCutOff.after_pauses(cut_offs_++));
   channel_->redial();
   return true;
 }

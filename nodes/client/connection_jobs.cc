@@ -1,29 +1,28 @@
 // Adding jobs and waiting for them over a Connection.
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "headrace/limits/clients.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/failing_jobs.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::client {
 namespace {
 
-constexpr Millis kWaitRound{1000};  // After this time the node reports an unfinished job.
-constexpr Millis kAskAgain{100};    // The pause while the job's owner is offline.
-constexpr Millis kAddTimeout{30'000};
+constexpr Millis kShortRound{1000};  // After this time the node reports an unfinished job.
+constexpr Millis kAskAgain{100};     // The pause while the job's owner is offline.
 // A node counts a client's waits among its calls, so the waits must leave room for other calls.
 constexpr std::size_t kMostWaits = limits::kClientCalls / 4 * 3;
 
 }  // namespace
 
 Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
-  const Deadline deadline = runtime::transfer_deadline(kAddTimeout);
+  const Deadline deadline = runtime::transfer_deadline();
   const auto begun =
       start({control::add_of_one(std::move(job)), deadline},
             control::with_handle(weak_from_this(), std::move(done)), deadline.at(), {});
@@ -35,9 +34,9 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
                                  std::optional<Millis> timeout) {
   control::FailureWatch failures(weak_from_this(), timeout.has_value());
   const auto end = timeout ? end_of(*timeout) : kNever;
+  runtime::Poll poll(kAskAgain, end);
   for (bool first = true;; first = false) {
-    const auto left = std::chrono::ceil<Millis>(std::max(end - runtime::mono_now(), Nanos{0}));
-    const auto patience = std::min(kWaitRound, left);
+    const auto patience = std::min(kShortRound, poll.left());
     // The deadline outlasts the round, because a large result takes time on a slow link.
     auto info = runtime::to_info(ask(Request{call::WaitJob{id, patience, result_bytes},
                                              timeout ? end + kAnswerTime : end, patience}));
@@ -47,8 +46,7 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
     if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
     if (unreachable && first && dialing_.on_demand && !is_online()) return info;
     if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
-    if (unreachable && runtime::mono_now() + kAskAgain < end)
-      std::this_thread::sleep_for(kAskAgain);
+    if (unreachable) poll.pause();
     if (runtime::mono_now() < end) continue;
     if (!info) return info;
     return fail(control::timeout_after(*timeout, weak_from_this(), *info));
@@ -68,7 +66,7 @@ Result<void> Connection::wait_async(const JobId& id, std::uint64_t result_bytes,
     if (session_.calls().waits() >= kMostWaits) return full();
   }
   const auto patience = std::chrono::ceil<Millis>(
-      std::clamp<Nanos>(deadline - runtime::mono_now(), Nanos{0}, runtime::kRound));
+      std::clamp<Nanos>(deadline - runtime::mono_now(), Nanos{0}, timers::kWaitRound));
   const auto begun = start(
       {.call = call::WaitJob{id, patience, result_bytes},
        .deadline = deadline == kNever

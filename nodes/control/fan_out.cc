@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "core/base/deadline.h"
 #include "nodes/control/replica_survey.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::control {
 
@@ -76,7 +75,7 @@ Result<Answer> FanOut::ask_alone(call::Any call) {
 }
 
 MonoTime FanOut::now() const { return runtime::mono_now(); }
-void FanOut::pause(Millis time) { std::this_thread::sleep_for(time); }
+void FanOut::pause(Millis time) { runtime::Poll(time).pause(); }
 bool FanOut::is_interrupted() const { return runtime::interrupted(); }
 
 std::vector<OwnerInfo> FanOut::owners_with_hidden_jobs(std::vector<OwnerInfo> offline) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 #include <map>
-#include <thread>
 
 #include "core/base/deadline.h"
 #include "core/base/utf8.h"
@@ -124,7 +123,7 @@ Result<ChangedJobs> change_one(FanOut ask, const JobId& id,
         refused ? changed->why.code == Code::kUnreachable : applies_to(*job, options);
     if (!passes || (!first && runtime::mono_now() >= deadline) || runtime::interrupted())
       return refused ? fail(changed->why) : changed;
-    std::this_thread::sleep_for(Millis{first ? 0 : 20});
+    if (!first) ask.pause(Millis{20});
   }
 }
 

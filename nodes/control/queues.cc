@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <thread>
 
 #include "core/base/utf8.h"
 #include "core/control/bulk_change.h"
@@ -14,7 +13,7 @@
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/member_survey.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace {
 namespace {
@@ -184,8 +183,8 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
       "`headrace queue resume " +
       name + "` or call resume()";
   for (;;) {
-    std::this_thread::sleep_for(
-        kDrainLook);  // before the first look, too: the other owners hear of it meanwhile
+    runtime::Poll(kDrainLook)
+        .pause();  // Before the first look too, so that the other owners hear of the drain.
     control::FanOut nodes(target_, ask.timeout);
     auto report = gather(nodes, name);
     if (!report && report.error().code == Code::kNotFound) return fail(report.error());

@@ -1,15 +1,15 @@
 #include "nodes/control/replica_change.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/base/shell_word.h"
+#include "core/base/timers/replicas.h"
 #include "core/base/utf8.h"
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/control/replica_checks.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::control {
 namespace {
@@ -17,20 +17,18 @@ namespace {
 using ReplicaState = call::ReplicaView::State;
 
 constexpr Millis kSurveyEvery{50};
-constexpr Millis kSlowSurveyEvery{500};  // For a change that takes longer than kObstacleLasts.
+constexpr Millis kSlowSurveyEvery{
+    500};  // For a change that takes longer than timers::kObstacleLasts.
 constexpr Millis kChangeAnswersWithin{5'000};
 constexpr Millis kNewNodeIsKnownWithin{2'000};
 constexpr unsigned kSurveysForAnAnswer = 3;
-constexpr Millis kObstacleLasts{12'000};  // Long enough for three elections.
 
 std::optional<Error> waiting_for(const std::string& what) {
   return Error{Code::kTimeout, "waiting for " + what};
 }
 
 Result<void> pause_surveys(Millis time) {
-  runtime::let_go_to_wait();
-  std::this_thread::sleep_for(time);
-  if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
+  if (!runtime::Poll(time).pause()) return fail(Code::kTimeout, "the wait was interrupted");
   return {};
 }
 
@@ -128,7 +126,7 @@ Result<ReplicaSetInfo> ReplicaChange::repeat(const std::function<Step()>& step) 
     const auto spent = std::chrono::floor<Millis>(now - started_);
     if (why.code == Code::kTimeout) {
       progressed = now;
-    } else if (spent >= timeout_ || now - progressed >= kObstacleLasts) {
+    } else if (spent >= timeout_ || now - progressed >= timers::kObstacleLasts) {
       return fail(why);
     }
     if (spent >= timeout_) {
@@ -140,7 +138,8 @@ Result<ReplicaSetInfo> ReplicaChange::repeat(const std::function<Step()>& step) 
       progress_({why.code == Code::kTimeout ? why.message : "waiting for the hosts",
                  move_.total() - move_.left(), move_.total()});
     }
-    const auto paused = pause_surveys(spent < kObstacleLasts ? kSurveyEvery : kSlowSurveyEvery);
+    const auto paused =
+        pause_surveys(spent < timers::kObstacleLasts ? kSurveyEvery : kSlowSurveyEvery);
     if (!paused) return fail(paused.error());
   }
 }
@@ -430,7 +429,7 @@ ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, Recov
   for (const auto& [node, view] : survey_.views) {
     if (view.set == set_.info.id && !view.primary.is_zero()) return Pending(works);
   }
-  if (quorum && runtime::mono_now() - started_ < kObstacleLasts)
+  if (quorum && runtime::mono_now() - started_ < timers::kObstacleLasts)
     return waiting_for("an election, because a quorum of the hosts is online");
   for (const ReplicaInfo& one : set_.info.hosts) {
     const call::ReplicaView* view = survey_.view(one.id, set_.info.id);

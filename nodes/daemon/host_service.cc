@@ -6,7 +6,7 @@
 
 #include "core/base/words.h"
 #include "core/settings/retirement_record.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::daemon {
 
@@ -40,16 +40,15 @@ bool HostService::has_retired() {
 }
 
 bool HostService::finish_retirement(Millis patience) {
-  constexpr Millis kLookEvery{10};
-  const auto until = runtime::mono_now() + patience;
-  for (;; std::this_thread::sleep_for(kLookEvery)) {
+  bool retired = false;
+  runtime::Poll(Millis{10}, runtime::mono_now() + patience).until([&] {
     const transport::MutexLock lock(mutex_);
     node_ = nullptr;
-    const auto now = runtime::mono_now();
-    const bool retired = view_.retirement == View::Retirement::kDone;
-    const bool waits = retired ? now < exit_at_ : view_.retirement == View::Retirement::kUnderWay;
-    if (!waits || now >= until) return retired;
-  }
+    retired = view_.retirement == View::Retirement::kDone;
+    return retired ? runtime::mono_now() >= exit_at_
+                   : view_.retirement != View::Retirement::kUnderWay;
+  });
+  return retired;
 }
 
 void HostService::stop() {

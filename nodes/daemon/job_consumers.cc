@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <thread>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
@@ -18,6 +17,7 @@
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/event_json.h"
 #include "nodes/daemon/secrets.h"
+#include "nodes/threads/poll.h"
 #include "transport/system/mutex.h"
 
 namespace headrace::daemon {
@@ -321,12 +321,12 @@ void JobConsumers::Entry::stop() {
 
 Millis JobConsumers::drain(Millis patience) {
   for (Entry& entry : entries_) entry.stop();
-  const auto until = std::chrono::steady_clock::now() + patience;
-  const auto is_busy = [](const Entry& entry) { return *entry.running > 0; };
-  while (std::ranges::any_of(entries_, is_busy) && std::chrono::steady_clock::now() < until)
-    std::this_thread::sleep_for(Millis{10});
+  runtime::Poll poll(Millis{10}, deadline_after(runtime::mono_now(), patience));
+  poll.until([this] {
+    return std::ranges::none_of(entries_, [](const Entry& entry) { return *entry.running > 0; });
+  });
   stop_.request_stop();
-  return std::chrono::floor<Millis>(until - std::chrono::steady_clock::now());
+  return poll.left();
 }
 
 }  // namespace headrace::daemon

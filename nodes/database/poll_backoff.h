@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
 #include "nodes/database/database.h"
 
 namespace headrace::database {
@@ -14,14 +15,13 @@ namespace headrace::database {
 class PollBackoff final {
  public:
   Millis after_rows(std::size_t rows) {
-    idle_ = kFirstIdle;
+    idle_ = {};
     return std::min(kGatherPerRow * (static_cast<Millis::rep>(rows) - 1), kMostGather);
   }
 
   Millis after_nothing(Dialect dialect, Millis poll_took) {
-    const Millis most = dialect == Dialect::kSqlite ? kSqliteIdle : kPostgresqlIdle;
-    const Millis pause = std::min(idle_, most);
-    idle_ = 2 * pause;
+    const Millis pause = idle_ =
+        (dialect == Dialect::kSqlite ? kSqliteIdle : kPostgresqlIdle).after(idle_);
     if (dialect == Dialect::kSqlite) return pause;
     // A poll takes long while an old transaction keeps the server from cleaning up erased rows.
     // The relay then takes no more than half of the time of one server process.
@@ -30,9 +30,11 @@ class PollBackoff final {
 
  private:
   static constexpr Millis kGatherPerRow{5}, kMostGather{40};
-  static constexpr Millis kFirstIdle{2}, kSqliteIdle{25}, kPostgresqlIdle{50}, kSlowIdle{1'000};
+  static constexpr Backoff kSqliteIdle{Millis{2}, Millis{25}},
+      kPostgresqlIdle{Millis{2}, Millis{50}};
+  static constexpr Millis kSlowIdle{1'000};
 
-  Millis idle_ = kPostgresqlIdle;
+  Millis idle_ = kPostgresqlIdle.longest;
 };
 
 }  // namespace headrace::database

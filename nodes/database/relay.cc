@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <future>
-#include <thread>
 
 #include "core/base/metric_list.h"
 #include "core/base/text.h"
+#include "core/base/timers/shutdown.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/job_store/retention.h"
 #include "nodes/database/delays.h"
 #include "nodes/database/delivery.h"
 #include "nodes/database/lease.h"
@@ -18,8 +19,7 @@
 #include "nodes/database/table_report.h"
 #include "nodes/database/trouble.h"
 #include "nodes/runtime/relay_heartbeat.h"
-#include "nodes/threads/clock.h"
-#include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 #include "transport/system/thread.h"
 
 namespace headrace::database {
@@ -27,19 +27,16 @@ namespace {
 
 using runtime::mono_now;
 
-constexpr Millis kLook{50};         // Between checks for a stop, or of another node's lease.
-constexpr Millis kFirstRetry{100};  // Doubles up to kLastRetry or a quarter of the lease.
-constexpr Millis kLastRetry{2'500};
-constexpr Millis kForStandby{250};        // Time for a standby relay to find a released lease.
-constexpr Millis kHeldLong{5'000};        // A longer wait for an open transaction is logged.
-constexpr Millis kBatchAfterStop{3'000};  // Less than a daemon waits for its relays.
+constexpr Millis kLook{50};  // Between checks for a stop, or of another node's lease.
+constexpr Backoff kRetries{Millis{100}, Millis{2'500}};  // But at most a quarter of the lease.
+constexpr Millis kForStandby{250};  // Time for a standby relay to find a released lease.
+constexpr Millis kHeldLong{5'000};  // A longer wait for an open transaction is logged.
 constexpr Millis kForJoining{3'000};
-constexpr Millis kDelayedLong{2'000};   // A longer delay of one destination is logged.
-constexpr Millis kPurgeEvery{60'000};   // The longest interval between two purges.
-constexpr Millis kStreamsEmpty{1'000};  // The wait for delivery before releasing the lease.
-constexpr Millis kSqliteMarks{1'000};   // Between two marks, but at most a fifth of the lease.
-constexpr Millis kKeepDuplicates = std::chrono::hours{24};  // The default retention of results.
-constexpr std::size_t kDeadRowsLogged = 10;                 // Per batch.
+constexpr Millis kDelayedLong{2'000};  // A longer delay of one destination is logged.
+constexpr Millis kPurgeEvery{60'000};  // The longest interval between two purges.
+constexpr Millis kSqliteMarks{1'000};  // Between two marks, but at most a fifth of the lease.
+constexpr Millis kKeepDuplicates = job::Retention{}.succeeded_age;
+constexpr std::size_t kDeadRowsLogged = 10;  // Per batch.
 
 // The timeout of a statement. A slow link to the database needs a longer lease in any case.
 Millis timeout_of(const RelayOptions& options) {
@@ -126,8 +123,7 @@ class Relay final {
     return stop_.stop_requested() || (!ready && ready.error().code == Code::kClosed);
   }
   void pause(Millis time) const {
-    for (; time > Millis{0} && !over(); time -= kLook)
-      std::this_thread::sleep_for(std::min(time, kLook));
+    runtime::Poll(kLook, mono_now() + time).until([this] { return over(); });
   }
 
   // Passes on a result of the database, and drops the connection after an error.
@@ -178,19 +174,19 @@ void Relay::run() {
     if (const auto ready = node_.wait_ready(kLook); ready || ready.error().code != Code::kTimeout)
       break;
   }
-  for (Millis retry = kFirstRetry; !over();) {
+  for (Millis retry{0}; !over();) {
     record_.renew(node_, full_name_, mono_now());
     auto went = pass().and_then([&](const Pass& done) { return rest(done); });
     if (auto inspected = inspect(); went) went = std::move(inspected);
     delivery_.report(false);
     if (went) {
-      retry = kFirstRetry;
+      retry = {};
       if (delays_ && gives_way()) pause(kForStandby);
     } else if (!over()) {
       add_to_metrics(node_, {}, 1);
       report_trouble(went.error().message, mono_now());
+      retry = std::min(kRetries.after(retry), options_.lease / 4);
       pause(gives_way() ? std::max(retry, kForStandby) : retry);
-      retry = std::min({2 * retry, options_.lease / 4, kLastRetry});
     }
   }
 }
@@ -225,12 +221,11 @@ void Relay::leave(bool keep_lease) {
   const auto moves = [](const DestinationInfo& to) {
     return !to.inbox && to.pending > 0 && to.why.empty();
   };
-  const auto stands_alone = node_.members().size() < 2;
-  for (const auto end = mono_now() + kStreamsEmpty; !stands_alone && mono_now() < end;) {
+  runtime::Poll(Millis{5}, mono_now() + timers::kRelayEventsArriveWithin).until([&] {
+    if (node_.members().size() < 2) return true;
     const auto info = node_.outbox().info();
-    if (!info || (info->unrouted == 0 && std::ranges::none_of(info->destinations, moves))) break;
-    std::this_thread::sleep_for(Millis{5});
-  }
+    return !info || (info->unrouted == 0 && std::ranges::none_of(info->destinations, moves));
+  });
   static_cast<void>(lease_.release(*connection_));  // If this fails, the lease expires.
 }
 
@@ -382,8 +377,8 @@ Result<void> Relay::deliver(const Batch& batch, Result<void>& taken,
   runtime::let_go_to_wait();
   for (MonoTime stop_by = kNever; answer.wait_for(kLook) != std::future_status::ready;) {
     const auto now = mono_now();
-    // An abandoned batch is sent again later, so a stop first gives the batch time to finish.
-    if (stop_.stop_requested()) stop_by = std::min<MonoTime>(stop_by, now + kBatchAfterStop);
+    if (stop_.stop_requested())
+      stop_by = std::min<MonoTime>(stop_by, now + timers::kRelayEndsBatchWithin);
     if (now >= stop_by || runtime::interrupted()) abandoned.request_stop();
     if (kept) kept = asked(lease_.renew_early(*connection_, now));
   }

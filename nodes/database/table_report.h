@@ -16,7 +16,7 @@ namespace headrace::database {
 inline constexpr std::string_view kRelayRecords = "$relay.";
 inline constexpr Millis kInspectTableEvery{5'000};
 // While a relay runs, its record is at most this old.
-inline constexpr Millis kRelayRecordAge{15'000};
+inline constexpr Millis kRelayRecordAge = 3 * kInspectTableEvery;
 
 WallTime relay_seen_at(const Setting& record);
 

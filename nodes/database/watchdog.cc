@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include "core/base/timers/shutdown.h"
 #include "core/base/words.h"
 #include "nodes/threads/clock.h"
 #include "transport/system/thread.h"
@@ -10,7 +11,6 @@ namespace headrace::database {
 namespace {
 
 constexpr Millis kWatchdogLooks{500};
-constexpr Millis kPatienceAtStop{3'000};
 constexpr Millis kWarnOfWait{5'000};
 constexpr Millis kWarnOfWaitAgain{60'000};
 
@@ -52,7 +52,7 @@ void Watchdog::look(const std::stop_token& stop) {
   transport::MutexLock lock(mutex_);
   while (!ended_) {
     const bool stopping = stop.stop_requested();
-    const Millis patience = stopping ? kPatienceAtStop : patience_;
+    const Millis patience = stopping ? timers::kRelayEndsBatchWithin : patience_;
     const auto now = runtime::mono_now();
     std::string warning;
     for (Wait& wait : waits_) {

@@ -10,8 +10,6 @@
 
 namespace headrace::runtime {
 
-inline constexpr Millis kRound{10'000};
-
 // Extracts the JobInfo from the answer to a call about one job.
 Result<JobInfo> to_info(Result<Answer> answer);
 

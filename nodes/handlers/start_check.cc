@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/timers/leases.h"
 #include "nodes/handlers/slots.h"
 
 namespace headrace::runtime {
@@ -43,7 +44,8 @@ bool Pauses::concerns(MonoTime arrived, Millis length, MonoTime now) const {
 StartCheck::StartCheck(std::shared_ptr<const Pauses> pauses, MonoTime arrived, Millis lease)
     : pauses_(std::move(pauses)),
       arrived_(arrived),
-      harmful_pause_(std::clamp(lease / 4, Pauses::kAlwaysHarmless, Pauses::kNeverHarmless)) {}
+      harmful_pause_(
+          std::clamp(lease / 4, Pauses::kAlwaysHarmless, timers::kLongestHarmlessPause)) {}
 
 StartCheck StartCheck::of_this_thread() {
   const auto run = HandlerWait::run();

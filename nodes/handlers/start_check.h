@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <memory>
 
+#include "core/base/timers/leases.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
@@ -18,19 +19,19 @@ namespace headrace::runtime {
 class Pauses final {
  public:
   static constexpr Millis kAlwaysHarmless{700};
-  static constexpr Millis kNeverHarmless{4'000};  // An owner needs about 6 s to give up a worker.
 
   // The loop runs at `now`, and will call this again by `due`.
   void on_loop(MonoTime now, MonoTime due);
   // Returns for how long the machine was suspended since the last call.
   Nanos notice_suspend(MonoTime now);
 
-  // Whether a pause of at least `length` (up to kNeverHarmless) affects a job that arrived then.
+  // Whether a pause of at least `length` affects a job that arrived then. `length` is at most
+  // timers::kLongestHarmlessPause.
   bool concerns(MonoTime arrived, Millis length, MonoTime now) const;
 
  private:
   static constexpr Millis kStep{100};
-  static constexpr std::size_t kSteps = kNeverHarmless / kStep;
+  static constexpr std::size_t kSteps = timers::kLongestHarmlessPause / kStep;
 
   void record(MonoTime end, Nanos length);
 

@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/backoff.h"
+
 namespace headrace::hosting {
 namespace {
 
-constexpr Millis kFirstReopenPause{100};  // Doubles with each failure in a row.
-constexpr Millis kLongestReopenPause{10'000};
+constexpr Backoff kReopenPauses{Millis{100}, Millis{10'000}};
 constexpr Millis kFailuresInARow{30'000};
 constexpr std::size_t kMostUnwrittenCopyBytes = 4 * limits::kReplicaWindowBytes;
 
@@ -350,7 +351,7 @@ void Keeper::try_again_later(const std::string& why) {
   stop();
   const MonoTime now = boot_time();
   if (now > std::exchange(failed_at_, now) + kFailuresInARow) pause_ = Millis{0};
-  pause_ = std::clamp(2 * pause_, kFirstReopenPause, kLongestReopenPause);
+  pause_ = kReopenPauses.after(pause_);
   reopen_at_ = now + pause_;
   meanwhile_ = State::kFailing;
   trouble_ = why;

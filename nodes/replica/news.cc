@@ -4,14 +4,14 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/base/timers/replicas.h"
 #include "core/replica/survival.h"
 #include "core/value/value_codec.h"
 
 namespace headrace::hosting {
 namespace {
 
-// Both are longer than a failover or a restart should take.
-constexpr Millis kNoQuorumAfter{6'000};
+// Longer than the restart of a host should take.
 constexpr Millis kDegradedAfter{3'000};
 
 }  // namespace
@@ -73,7 +73,8 @@ void News::follow_quorum(MonoTime now, const call::ReplicaView& view, const Name
   const bool can_tell = view.state == State::kElecting || view.state == State::kEmpty;
   no_primary_since_ =
       view.primary.is_zero() && can_tell ? std::min(no_primary_since_, now) : kNever;
-  if (now - kNoQuorumAfter < no_primary_since_ || std::exchange(told_no_quorum_, true)) return;
+  if (now - timers::kNoQuorumAfter < no_primary_since_ || std::exchange(told_no_quorum_, true))
+    return;
   shared_.note(LogCode::error("replica.no_quorum"),
                "the set has no primary, so its jobs wait" +
                    (missing.empty() ? "" : "; these hosts are missing: " + join_texts(missing)) +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/timers/calls.h"
 #include "core/router/hello_refusal.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
@@ -17,7 +18,6 @@ constexpr Millis kHeldUp{500};         // later than that it was not the others 
 constexpr Millis kLeavesReadWithin{100};
 constexpr Millis kSlowIteration{50};
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
-constexpr Millis kOwnerAnswers{30'000};  // for the adds of a node without a store
 constexpr Millis kConditionEvery{10};  // conditions may depend on other threads
 // libzmq reads so many bytes at once, and leaves small frames there: who keeps one keeps them all. So
 // those are copied, as events may wait for long.
@@ -271,7 +271,7 @@ void Loop::take(PlainAdd& add) {
 void Loop::begin_adds() {
   if (adders_.empty()) return;
   // With a store of its own the node always knows in the end.
-  const auto deadline = parts_.setup.keeps() ? Deadline() : Deadline::from_progress(now_.mono, kOwnerAnswers);
+  const auto deadline = parts_.setup.keeps() ? Deadline() : Deadline::from_progress(now_.mono, timers::kCallTimeout);
   peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline);
 }
 

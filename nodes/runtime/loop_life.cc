@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/backoff.h"
 #include "core/context/remembered_peers.h"
 #include "core/job/owner/job_owner.h"
 #include "core/store/backup_mark.h"
@@ -22,8 +23,7 @@ namespace headrace::runtime {
 
 namespace {
 
-constexpr Millis kOpenAgain{100};  // doubling
-constexpr Millis kOpenAgainMax{10'000};
+constexpr Backoff kOpenAgain{Millis{100}, Millis{10'000}};
 // Covers the answers to a second beacon, since the first may be lost or answered by nobody.
 constexpr Millis kDiscovery{2'000};
 
@@ -290,7 +290,7 @@ void Loop::live_on() {
   } else {
     end_life(opened.error());
   }
-  open_again_pause_ = std::clamp(2 * open_again_pause_, kOpenAgain, kOpenAgainMax);
+  open_again_pause_ = kOpenAgain.after(open_again_pause_);
   open_again_at_ = now_.mono + open_again_pause_;
   parts_.note(LogCode::warning("store.reopen_failed"),
               down_.message + "; trying again in " + std::to_string(open_again_pause_.count()) +

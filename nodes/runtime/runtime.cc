@@ -11,6 +11,7 @@
 
 #include "core/base/name.h"
 #include "core/base/text.h"
+#include "core/base/timers/replicas.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
@@ -40,7 +41,6 @@ namespace {
 constexpr Millis kLinger{200};         // for what was said last
 constexpr Millis kReturnWithin{300};   // of callbacks whose calls end with the node
 constexpr Millis kInboxesWithin{1'000};  // what is left in them is kept
-constexpr Millis kResignWithin{2'000};  // of the primary of a replica set
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
 constexpr Millis kConfirmedWithin{1'000};  // after the last bytes have left
 
@@ -461,7 +461,7 @@ void Runtime::wind_down(MonoTime drained_by) {
   loop_->wait_until([](Loop& loop) { return loop.relayed(); }, flushed_by);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
   loop_->post([](Loop& loop) { loop.resign(); });
-  loop_->wait_until([](Loop& loop) { return loop.has_resigned(); }, mono_now() + kResignWithin);
+  loop_->wait_until([](Loop& loop) { return loop.has_resigned(); }, mono_now() + timers::kResignWithin);
   loop_->post([](Loop& loop) { loop.leave(); });
   loop_->wait_until([](Loop& loop) { return loop.links_idle(); }, mono_now() + kLinger);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "core/router/authorize.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/failing_jobs.h"
@@ -22,7 +23,6 @@ constexpr Millis kBeforeLending{10};     // of a handler, in which quick jobs en
 constexpr Millis kBeforeLendingAgain{1};  // its next job may be waiting for its slot, too
 constexpr Millis kHandlerRound{1'000};   // its consumer may end meanwhile
 constexpr Millis kLookForStops{10};
-constexpr Millis kAsyncTimeout{30'000};  // for an answer from another node
 
 tl::unexpected<Error> node_closed() { return fail(Code::kClosed, "the node is closed"); }
 
@@ -138,7 +138,7 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
   if (auto ours = usable(); !ours) return ours;
   const auto bytes = call::bytes_of(call);
   if (auto place = take_async_place(bytes); !place) return place;
-  const auto deadline = setup_.keeps() ? Deadline() : transfer_deadline(kAsyncTimeout);
+  const auto deadline = setup_.keeps() ? Deadline() : transfer_deadline();
   if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline)))
     return {};
   places_.give_back(1, bytes);
@@ -154,7 +154,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
   // A handler of another node in this process has a run too, but this node knows nothing of that run.
   const auto own_run = jobs_.on_worker() ? HandlerWait::run() : nullptr;
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
-  for (Millis patience = in_handler ? before_lending : kRound;;) {
+  for (Millis patience = in_handler ? before_lending : timers::kWaitRound;;) {
     const auto round = std::min({deadline, failures.look_at(), mono_now() + patience});
     auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round, own_run));
     const auto next = call::next_round(info);

@@ -6,8 +6,6 @@
 namespace headrace::runtime {
 namespace {
 
-constexpr Millis kDeclareWithin{30'000};
-
 // The best-effort counterpart of a durable registration. It claims the same events, but gets no
 // second copy of the events in the durable streams. The inbox applies the evaluator.
 Wanted plain_half(const Wanted& durable) {
@@ -39,11 +37,11 @@ Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
   if (auto added = durables_.add(entry); !added) return fail(added.error());
   const auto plain = plain_half(record.wanted);
   // Store the record first, so that a node which sees the advertisement also has the record.
-  const auto id = ask(call::Declare{name, std::move(record)}, transfer_deadline(kDeclareWithin))
-                      .and_then([&](const Answer&) {
-                        return plane_->add_registration(
-                            plain, [this, name](const Event& event) { hear_plain(name, event); });
-                      });
+  const auto id =
+      ask(call::Declare{name, std::move(record)}, transfer_deadline()).and_then([&](const Answer&) {
+        return plane_->add_registration(
+            plain, [this, name](const Event& event) { hear_plain(name, event); });
+      });
   if (!id) {
     durables_.remove(*entry);
     return fail(id.error());

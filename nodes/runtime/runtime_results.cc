@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/handlers/job_rounds.h"
@@ -68,7 +69,8 @@ bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin,
                    stop = open->given_up, is_last](Peer& peer, const Now& now, CallNumber number) {
     *current = number;
     if (stop.stop_requested()) return loop_->cancel_call(number);
-    if (!is_last) return peer.ask(now, number, question, std::min(deadline, now.mono + kRound));
+    if (!is_last)
+      return peer.ask(now, number, question, std::min(deadline, now.mono + timers::kWaitRound));
     peer.ask(now, number, call::GetJob{question.id, question.result_bytes},
              now.mono + time_to_answer(Millis{0}));
   };

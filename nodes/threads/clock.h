@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "core/base/deadline.h"
+#include "core/base/timers/calls.h"
 #include "headrace/time.h"
 
 namespace headrace::runtime {
@@ -35,6 +36,6 @@ inline std::chrono::steady_clock::time_point steady(MonoTime time) {
 using headrace::deadline_after;
 // For a call that begins now.
 inline Deadline fixed_deadline(Millis timeout) { return deadline_after(mono_now(), time_to_answer(timeout)); }
-inline Deadline transfer_deadline(Millis patience) { return Deadline::from_progress(mono_now(), time_to_answer(patience)); }
+inline Deadline transfer_deadline(Millis patience = timers::kCallTimeout) { return Deadline::from_progress(mono_now(), time_to_answer(patience)); }
 
 }  // namespace headrace::runtime

@@ -20,11 +20,11 @@ class Poll final {
 
   // Sleeps, but not beyond the deadline, so that the loop looks a last time at the deadline.
   // Returns false without sleeping if the deadline has passed or the thread is interrupted.
-  bool pause() { return pause(last_ = pauses_.after(last_)); }
-  bool pause(Millis time) const {
+  bool pause() {
     if (is_over()) return false;
     let_go_to_wait();
-    std::this_thread::sleep_for(std::min(time, left()));
+    last_ = pauses_.after(last_);
+    std::this_thread::sleep_for(std::min(last_, left()));
     return true;
   }
   // Returns whether `is_done` has become true before the end.

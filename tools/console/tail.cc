@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/console.h"
+#include "nodes/threads/poll.h"
 #include "tools/console/request.h"
 
 namespace headrace::console {
@@ -109,14 +110,10 @@ Result<ClientSubscription> Tail::subscribe() const {
 
 void Tail::run(const std::stop_token& stop, ClientSubscription first) {
   listen(stop, std::move(first));
-  auto resumes_at = Clock::now() + limits::kConsoleTailRest;
-  while (!should_end(stop)) {
-    if (Clock::now() < resumes_at) {
-      std::this_thread::sleep_for(kTailLooksEvery);
-      continue;
-    }
+  const auto ends = [&] { return should_end(stop); };
+  while (
+      !runtime::Poll(kTailLooksEvery, runtime::mono_now() + limits::kConsoleTailRest).until(ends)) {
     if (auto events = subscribe()) listen(stop, std::move(*events));
-    resumes_at = Clock::now() + limits::kConsoleTailRest;
   }
 }
 

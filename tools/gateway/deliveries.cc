@@ -2,8 +2,10 @@
 
 #include <set>
 
+#include "core/base/timers/leases.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "nodes/threads/clock.h"
 #include "tools/gateway/fields.h"
 
 namespace headrace::gateway {
@@ -90,7 +92,8 @@ Result<void> Deliveries::get_parts(const Request& request) {
   if (!delivery)
     return fail(Code::kNotFound,
                 "the delivery " + shown(request.name) + " is unknown or has ended");
-  const auto page = control::read_parts(delivery->job().part_reader(), *from, call_deadline());
+  const auto page =
+      control::read_parts(delivery->job().part_reader(), *from, runtime::transfer_deadline());
   if (!page) return fail(page.error());
   Json parts = Json::array();
   for (const JobPart& part : page->parts) {
@@ -131,7 +134,7 @@ void Deliveries::end_lost_runs(bool is_listening) {
     log_(LogCode::warning("gateway.worker_lost"),
          "a worker of token " + shown(delivery->worker().token().entry().name) +
              " has not reported on job " + delivery->job().id().hex() + " for " +
-             format_duration(kLostAfter));
+             format_duration(timers::kHttpWorkerIsLostAfter));
     is_listening ? delivery->finish_as_lost() : delivery->hand_back();
   }
 }

@@ -1,5 +1,6 @@
 #include "tools/gateway/delivery.h"
 
+#include "core/base/timers/leases.h"
 #include "core/base/words.h"
 #include "tools/console/access.h"
 
@@ -69,7 +70,7 @@ bool Delivery::is_lost() {
     const auto sent = worker_->stream().sent_bytes();
     if (std::exchange(sent_before_, sent) < sent) renew();
   }
-  return runtime::mono_now() - heard_at_.load() >= kLostAfter;
+  return runtime::mono_now() - heard_at_.load() >= timers::kHttpWorkerIsLostAfter;
 }
 
 // The checkpoint must leave room for the count of losses.
@@ -115,7 +116,8 @@ void Delivery::finish(Report& report) {
 void Delivery::finish_as_lost() {
   const auto losses = job().kept().get<std::uint32_t>(kLossesKey).value_or(0) + std::uint64_t{1};
   const auto counted = job().keep(kLossesKey, losses, Millis{0});
-  const auto why = "the worker sent the gateway no report for " + format_duration(kLostAfter);
+  const auto why = "the worker sent the gateway no report for " +
+                   format_duration(timers::kHttpWorkerIsLostAfter);
   job().log(why);
   const bool is_free = losses <= kFreeLosses && (counted || counted.error().code != Code::kInvalid);
   deferred_.finish(is_free ? JobOutcome::hand_back() : JobOutcome::fail(why));

@@ -1,8 +1,9 @@
 #include "tools/gateway/gateway.h"
 
 #include <algorithm>
-#include <thread>
 
+#include "core/base/timers/leases.h"
+#include "nodes/threads/poll.h"
 #include "tools/gateway/openapi.h"
 #include "tools/gateway/producer_routes.h"
 
@@ -72,11 +73,12 @@ void Gateway::tick() {
 }
 
 void Gateway::wait_for_runs(Millis longest) {
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), longest);
-  do {
-    std::this_thread::sleep_for(kTick);
+  const auto deadline = deadline_after(runtime::mono_now(), longest);
+  runtime::Poll(kTick).pause();  // A job that is being delivered does not count as running yet.
+  runtime::Poll(kTick, deadline).until([this] {
     tick();
-  } while (deliveries_.counts().running > 0 && runtime::mono_now() < deadline);
+    return deliveries_.counts().running == 0;
+  });
 }
 
 void Gateway::shut_down(Millis drain) {
@@ -103,7 +105,7 @@ void Gateway::shut_down(Millis drain) {
 
 // The server's thread runs this function, so only the thread that ticks is in question.
 Result<void> Gateway::check_health() const {
-  if (runtime::mono_now() - ticked_at_.load() < kLostAfter) return {};
+  if (runtime::mono_now() - ticked_at_.load() < timers::kHttpWorkerIsLostAfter) return {};
   return fail(Code::kUnreachable, "the main thread of the gateway is stuck");
 }
 

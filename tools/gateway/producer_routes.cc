@@ -158,34 +158,35 @@ tl::unexpected<Error> refused_item(const char* key, std::size_t index, Error why
 Result<void> post_job(const Request& request) {
   return send_body(request, read_job_body, [&](JobSpec& job, Origin& origin) {
     origin.apply(job);
-    return control::try_add(request.token->connection(), std::move(job), call_deadline(),
-                            answering(request, handle_json));
+    return control::try_add(request.token->connection(), std::move(job),
+                            runtime::transfer_deadline(), answering(request, handle_json));
   });
 }
 
 Result<void> post_transaction(const Request& request) {
-  return send_body(
-      request, read_transaction_body, [&](Additions& all, Origin& origin) -> Result<bool> {
-        auto transaction = request.token->client().transaction();
-        if (!transaction) return fail(transaction.error());
-        std::vector<JobId> ids;
-        for (JobSpec& job : all.jobs) {
-          origin.apply(job);
-          const auto id = transaction->add(std::move(job));
-          if (!id) return refused_item("jobs", ids.size(), id.error());
-          ids.push_back(*id);
-        }
-        for (std::size_t index = 0; index < all.events.size(); ++index) {
-          origin.apply(all.events[index]);
-          const auto id = transaction->publish(all.events[index]);
-          if (!id) return refused_item("events", index, id.error());
-        }
-        all = {};
-        return control::commit(*transaction, call_deadline()).map([&](const Committed& committed) {
-          answer(*request.exchange, committed_json(committed, ids));
-          return true;
-        });
-      });
+  return send_body(request, read_transaction_body,
+                   [&](Additions& all, Origin& origin) -> Result<bool> {
+                     auto transaction = request.token->client().transaction();
+                     if (!transaction) return fail(transaction.error());
+                     std::vector<JobId> ids;
+                     for (JobSpec& job : all.jobs) {
+                       origin.apply(job);
+                       const auto id = transaction->add(std::move(job));
+                       if (!id) return refused_item("jobs", ids.size(), id.error());
+                       ids.push_back(*id);
+                     }
+                     for (std::size_t index = 0; index < all.events.size(); ++index) {
+                       origin.apply(all.events[index]);
+                       const auto id = transaction->publish(all.events[index]);
+                       if (!id) return refused_item("events", index, id.error());
+                     }
+                     all = {};
+                     return control::commit(*transaction, runtime::transfer_deadline())
+                         .map([&](const Committed& committed) {
+                           answer(*request.exchange, committed_json(committed, ids));
+                           return true;
+                         });
+                   });
 }
 
 Result<void> post_workflow(const Request& request) {
@@ -193,7 +194,7 @@ Result<void> post_workflow(const Request& request) {
     origin.apply(workflow.job);
     continue_trace(origin.trace(), workflow);
     return control::try_add_workflow(request.token->connection(), std::move(workflow),
-                                     call_deadline(), answering(request, handle_json));
+                                     runtime::transfer_deadline(), answering(request, handle_json));
   });
 }
 
@@ -206,7 +207,7 @@ Result<void> get_job(const Request& request) {
   CallTarget& target = *request.token->connection();
   if (*wait == Millis{0})
     return control::or_full(
-        control::try_get(target, *id, call_deadline(), answering(request, job_json)));
+        control::try_get(target, *id, runtime::transfer_deadline(), answering(request, job_json)));
   return target.wait_async(*id, limits::kResultBytes, answering(request, job_json),
                            runtime::mono_now() + *wait, stop_at_close(request));
 }
@@ -217,7 +218,7 @@ Result<void> post_event(const Request& request) {
     DurableEvent& event = body.event;
     if (body.is_durable) {
       origin.apply(event);
-      return control::try_publish_durable(target, event, call_deadline(),
+      return control::try_publish_durable(target, event, runtime::transfer_deadline(),
                                           answering(request, stored_json));
     }
     return origin.best_effort_options(event).and_then([&](const PublishOptions& options) {

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "nodes/daemon/event_json.h"
-#include "nodes/threads/clock.h"
 #include "tools/cli/http_json.h"
 #include "tools/gateway/server.h"
 #include "tools/gateway/token.h"
@@ -14,8 +13,6 @@ namespace headrace::gateway {
 using daemon::Json;
 using value_json::to_typed_json;
 
-// For the cluster's answer to a call that begins now.
-inline Deadline call_deadline() { return runtime::transfer_deadline(Millis{30'000}); }
 // An idle stream gets a line this often, so that proxies keep it open and clients notice its loss.
 inline constexpr Millis kPingEvery{2000};
 

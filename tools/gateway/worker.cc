@@ -1,5 +1,7 @@
 #include "tools/gateway/worker.h"
 
+#include "core/base/timers/leases.h"
+
 namespace headrace::gateway {
 
 Result<void> Worker::start(Exchange& exchange, Node& leaf, const WorkBody& work, Handler handler) {
@@ -21,9 +23,9 @@ Result<void> Worker::start(Exchange& exchange, Node& leaf, const WorkBody& work,
   });
   constexpr std::chrono::seconds kSecond{1};
   stream_.write(daemon::line({{"type", "hello"},
-                              {"report_every", kReportEvery / kSecond},
-                              {"stop_after", kStopAfter / kSecond},
-                              {"lost_after", kLostAfter / kSecond},
+                              {"report_every", timers::kHttpWorkerReportsEvery / kSecond},
+                              {"stop_after", timers::kHttpWorkerStopsAfter / kSecond},
+                              {"lost_after", timers::kHttpWorkerIsLostAfter / kSecond},
                               {"ping_every", kPingEvery / kSecond}}) +
                 '\n');
   return {};

@@ -11,10 +11,6 @@
 
 namespace headrace::gateway {
 
-// The times of a worker's duties. A worker that gets no answer has the difference of the last two
-// to end its runs, before another worker may get their jobs.
-inline constexpr Millis kReportEvery{2000}, kStopAfter{6000}, kLostAfter{9000};
-
 class Worker final : public std::enable_shared_from_this<Worker> {
  public:
   using Handler = std::function<JobOutcome(RunningJob&, const std::shared_ptr<Worker>&)>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/backoff.h"
 #include "core/base/utf8.h"
 #include "core/trust/pairing_advice.h"
 #include "transport/certificates/certificate_exchange.h"
@@ -136,8 +137,8 @@ Error CertificateClient::refusal(const std::string& why) const {
   return {Code::kForbidden, "the node at " + at_.text() + " " + why};
 }
 
-void Backoff::failed(MonoTime now, Millis longest, int percent) {
-  pause_ = std::clamp(2 * pause_, kFirstRedial, longest);
+void RedialDelay::failed(MonoTime now, Millis longest, int percent) {
+  pause_ = Backoff{kFirstRedial, longest}.after(pause_);
   retry_at_ = now + pause_ * percent / 100;
 }
 

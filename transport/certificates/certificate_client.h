@@ -76,7 +76,7 @@ class CertificateClient final {
 };
 
 // The delay after a failed exchange. It doubles from 200 ms to `longest`, like libzmq's redial interval.
-class Backoff final {
+class RedialDelay final {
  public:
   // Only `percent` of the delay applies, so that the caller can add jitter.
   void failed(MonoTime now, Millis longest = kLongestRedial, int percent = 100);

@@ -100,7 +100,7 @@ class Dealers final {
     Endpoint connected_to{};
     std::optional<trust::Key> key{};  // Set if the peer is secure.
     std::optional<CertificateClient> exchange{};
-    Backoff backoff{};
+    RedialDelay backoff{};
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
     std::optional<RoutingId> leaf_id{};    // That of its link.
     bool has_received = false;

@@ -108,8 +108,7 @@ py::tuple read_part_page(const PartPages& pages, std::size_t from) {
   if (pages.forked != forks()) raise_forked();
   const auto page = waiting([&] {
     return pages.timeout ? pages.reader.page(from, *pages.timeout)
-                         : control::read_parts(pages.reader, from,
-                                               runtime::transfer_deadline(Millis{30'000}));
+                         : control::read_parts(pages.reader, from, runtime::transfer_deadline());
   });
   py::list rows;
   for (const JobPart& part : page.parts) {

@@ -1,5 +1,7 @@
 #include "core/engine/succession/add_inquiries.h"
 
+#include "core/base/timers/owners.h"
+
 namespace headrace {
 namespace {
 
@@ -175,7 +177,7 @@ void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
   if (is_able && (!is_there || has_work))
     source.silent_since = std::min(source.silent_since, turn.mono);
   const bool is_overdue =
-      source.silent_since != kNever && turn.mono >= source.silent_since + kSilentOwnerWait;
+      source.silent_since != kNever && turn.mono >= source.silent_since + timers::kSilentOwnerWait;
   if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
     warn_of_duplicates(turn, where_.name_of(owner), "has been silent for 20 s");
   }

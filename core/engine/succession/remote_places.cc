@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/timers/owners.h"
+
 namespace headrace {
 
 void warn_of_overtaking(Turn& turn, const std::string& why) {
@@ -109,7 +111,7 @@ bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
 bool RemotePlaces::apply(Turn& turn, const OwingHosts::Host& host) {
   bool holds = host.has_declared && where_.is_there(host.id);
   if (!holds) {
-    const MonoTime keys_lapse = absence_of(turn, host.id).since + kSilentOwnerWait;
+    const MonoTime keys_lapse = absence_of(turn, host.id).since + timers::kSilentOwnerWait;
     holds = turn.mono < keys_lapse;
     if (holds) next_ = std::min(next_, keys_lapse);
   }

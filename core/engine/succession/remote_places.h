@@ -24,8 +24,6 @@
 
 namespace headrace {
 
-inline constexpr Millis kSilentOwnerWait{20'000};  // Shorter than the default timeout of an add.
-
 // `why` continues the word "because".
 void warn_of_overtaking(Turn& turn, const std::string& why);
 // `why` continues the words "because that node".

@@ -2,15 +2,13 @@
 
 #include <algorithm>
 
+#include "core/base/timers/owners.h"
 #include "core/store/meta.h"
 
 namespace headrace {
 namespace {
 
 constexpr std::size_t kFactsAtOnce = call::ExchangeFacts::kMostFacts;
-constexpr Millis kShortestFactPause{5}, kLongestFactPause{500};
-constexpr Millis kFactKeptFor{5'000};  // So that its caller can ask for the confirmation.
-constexpr Millis kFactAdoptedAfter{15'000};
 
 }  // namespace
 
@@ -171,7 +169,7 @@ void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
       const bool is_last = reply->listed.size() < kFactsAtOnce;
       recipient.list_after = is_last ? std::nullopt : std::optional(reply->listed.back().key);
     }
-    recipient.pause = std::clamp(2 * recipient.pause, kShortestFactPause, kLongestFactPause);
+    recipient.pause = timers::kFactPauses.after(recipient.pause);
     recipient.poll_at = turn_.mono + recipient.pause;
     advance_at_ = turn_.mono;
   };
@@ -202,19 +200,19 @@ void FactSpreader::on_reply(Recipient& recipient, const std::vector<std::uint64_
 
 // Successive calls walk through all facts.
 void FactSpreader::review() {
-  review_at_ = turn_.mono + kLongestFactPause;
+  review_at_ = turn_.mono + timers::kFactPauses.longest;
   auto at = facts_.all().upper_bound(reviewed_);
   for (std::size_t i = 0; i < kFactsAtOnce && at != facts_.all().end(); ++i) {
     reviewed_ = at->first;
     const auto age = turn_.mono - at++->second.stored_at;
-    if (age < kFactKeptFor) continue;
-    if (age >= kFactAdoptedAfter) facts_.spread(reviewed_);
+    if (age < timers::kFactKeptFor) continue;
+    if (age >= timers::kFactAdoptedAfter) facts_.spread(reviewed_);
     call::ConfirmStops::Reply open;
     find_unconfirmed(reviewed_, open);
     if (!open.busy.empty() || !open.offline.empty() || open.has_old_owners) continue;
     for (auto& [owner, recipient] : recipients_) recipient.obsolete.push_back(reviewed_);
     erase(reviewed_);
-    review_at_ = turn_.mono + kShortestFactPause;
+    review_at_ = turn_.mono + timers::kFactPauses.first;
   }
   if (at == facts_.all().end()) reviewed_ = {};
 }

@@ -1,12 +1,12 @@
 #include "core/engine/workflow/whole_workflow_service.h"
 
+#include "core/base/timers/calls.h"
 #include "core/router/authorize.h"
 #include "core/store/meta.h"
 
 namespace headrace {
 namespace {
 
-constexpr Millis kLongestPatience{20'000};  // Less than a forwarding node waits.
 constexpr std::size_t kCountedStates = static_cast<std::size_t>(kLastJobState) + 1;
 
 // Also knows an owner that has been offline since this node started.
@@ -31,7 +31,7 @@ MonoTime WholeWorkflowService::next_timer() const {
 
 void WholeWorkflowService::serve(Ticket ticket, call::ConfirmStops& call) {
   Confirmation& confirmation = confirmations_.emplace_back(
-      Confirmation{ticket, turn_.mono + std::min(call.patience, kLongestPatience)});
+      Confirmation{ticket, turn_.mono + std::min(call.patience, timers::kLongestPatience)});
   confirmation.reply.has_old_owners = !facts().conditions.stores_facts;
   for (const JobId& root : call.roots) {
     if (call.by_tag)
@@ -76,7 +76,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
     return owner == node_.config.id ||
            !is_known_to_lack(node_.level_of(owner), Feature::kStoredStops);
   };
-  const MonoTime until = turn_.mono + std::min(call.patience, kLongestPatience);
+  const MonoTime until = turn_.mono + std::min(call.patience, timers::kLongestPatience);
   const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
   for (const auto number : call.numbers) {
     const auto done = [this, number, by, all, add,

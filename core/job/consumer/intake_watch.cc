@@ -158,7 +158,8 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
   const bool news = watched.serial > watched.noted;
   const bool regular = job.terms->asks() || watched.reports;
   watched.report_at =
-      regular ? turn.mono + std::max<Millis>(job.terms->lease / 10, Millis{1}) : kNever;
+      regular ? turn.mono + std::max<Millis>(timers::report_interval(job.terms->lease), Millis{1})
+              : kNever;
   if (!news && !regular) return;
   if (news || watched.asking || !watched.awaited.is_zero())
     watched.report_at = std::min(watched.report_at, turn.mono + kReportAgain);

@@ -1,5 +1,6 @@
 #include "core/job/consumer/owner_exchange.h"
 
+#include "core/base/backoff.h"
 #include "core/flow/period.h"
 #include "core/job/consumer/job_intake.h"
 #include "core/wire/blob.h"
@@ -33,7 +34,10 @@ std::shared_ptr<HeldJob> without_contents(std::shared_ptr<HeldJob> held) {
   return rest;
 }
 
-Nanos first_pause(std::size_t large) { return kFirstRepeat + Millis{large * 1000 / kSlowDisk}; }
+Backoff pauses_for(std::size_t large) {
+  const Millis first = kFirstRepeat + Millis{large * 1000 / kSlowDisk};
+  return {first, first * kLastRepeat};
+}
 
 }  // namespace
 
@@ -73,7 +77,7 @@ void OwnerExchange::on_incarnation(const NodeId& node, Incarnation life) {
     done.sent = {};
     if (done.blob == 0 || done.repeat == kNever) continue;
     done.repeat = next_repeat_ = MonoTime{};
-    done.pause = first_pause(done.result.size());
+    done.pause = pauses_for(done.result.size()).first;
   }
 }
 
@@ -89,7 +93,7 @@ void OwnerExchange::complete(Turn& turn, EndedRun run, wire::JobDone& done, Byte
     done.blob = completion.blob = turn.next_blob();
     completion.result = std::move(result);
   }
-  completion.pause = first_pause(completion.result.size());
+  completion.pause = pauses_for(completion.result.size()).first;
   completion.message.reserve(56 + done.result.size());
   encode(completion.message, done);
   if (completion.blob == 0 || !sends_large(completion.job->from.node)) send(turn, completion);
@@ -134,8 +138,7 @@ void OwnerExchange::repeat(Turn& turn, Completion& completion) {
 
 void OwnerExchange::set_timer(MonoTime now, Completion& completion) {
   completion.repeat = now + completion.pause;
-  completion.pause =
-      std::min(completion.pause * 2, first_pause(completion.result.size()) * kLastRepeat);
+  completion.pause = pauses_for(completion.result.size()).after(completion.pause);
   next_repeat_ = std::min(next_repeat_, completion.repeat);
 }
 

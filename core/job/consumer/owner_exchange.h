@@ -74,7 +74,7 @@ class OwnerExchange final {
     Bytes result{};            // A large result, which is sent before the message.
     std::uint64_t blob = 0;    // The number of the large result, or 0.
     MonoTime repeat = kNever;  // kNever while another large result is on its way to the owner.
-    Nanos pause{};             // The delay after the next send.
+    Millis pause{};            // The delay after the next send.
     Receipts::Stamp sent{};
     bool is_due = false;               // A repeat waits for the earlier copy.
     std::uint64_t owner_messages = 0;  // Owner::messages at the last repeat.

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "core/base/backoff.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/time.h"
 
@@ -38,7 +39,7 @@ class Slowdown final {
   // Slows the consumer, and begins its next rest unless it is resting already.
   void rest(MonoTime now) {
     if (stage_ == Stage::kResting) return;
-    rest_ = std::clamp(2 * rest_, kFirstRest, longest_rest_);
+    rest_ = Backoff{kFirstRest, longest_rest_}.after(rest_);
     rest_until_ = now + rest_;
     stage_ = Stage::kResting;
   }

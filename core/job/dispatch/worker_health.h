@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/backoff.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/time.h"
 
@@ -26,7 +27,7 @@ namespace headrace::job {
 class WorkerHealth final {
  public:
   static constexpr std::uint64_t kWitnesses = 3;  // Successes elsewhere that count as evidence.
-  static constexpr Millis kFirstPause{60'000}, kLongestPause{15 * 60'000};
+  static constexpr Backoff kPauses{std::chrono::minutes{1}, std::chrono::minutes{15}};
 
   // Ends a pause too.
   void on_success() {
@@ -66,7 +67,7 @@ class WorkerHealth final {
 
   // Returns the length of the pause, which doubles until the consumer succeeds.
   Millis pause(MonoTime now) {
-    pause_ = std::clamp(2 * pause_, kFirstPause, kLongestPause);
+    pause_ = kPauses.after(pause_);
     paused_until_ = now + pause_;
     armed_ = false;
     witnesses_ = 0;

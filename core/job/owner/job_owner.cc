@@ -2,13 +2,15 @@
 
 #include <algorithm>
 
+#include "core/base/timers/leases.h"
+
 namespace headrace::job {
 namespace {
 
 // A member that lives is met sooner: it is dialled at the start, and dials this node itself.
 constexpr std::chrono::seconds kMetWithin{5};
 
-Millis time_to_return(bool is_leaf) { return is_leaf ? kLeavesReturnWithin : kMetWithin; }
+Millis time_to_return(bool is_leaf) { return is_leaf ? timers::kLeavesReturnWithin : kMetWithin; }
 
 }  // namespace
 

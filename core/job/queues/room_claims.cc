@@ -2,12 +2,9 @@
 
 #include <algorithm>
 
+#include "core/base/timers/owners.h"
+
 namespace headrace::job {
-namespace {
-
-constexpr Millis kClaimLasts{3000};  // a sender tries again at least once a second
-
-}  // namespace
 
 void RoomClaims::expire(Claims& claims, MonoTime now) {
   std::erase_if(claims.waiting, [&](const Claim& claim) { return claim.until <= now; });
@@ -24,7 +21,7 @@ bool RoomClaims::admit_transfer(MonoTime now, const Queue& queue, const NodeId& 
   if (queue.limited_length() + ahead + jobs > queue.spec.max_length) {
     // g++ 12 miscompiles an assignment to the conditional itself: one branch gets no `until`.
     Claim& claim = own != waiting.end() ? *own : waiting.emplace_back();
-    claim = {from, jobs, now + kClaimLasts};
+    claim = {from, jobs, now + timers::kRoomClaimLasts};
     return false;
   }
   if (own != waiting.end()) {

@@ -92,7 +92,7 @@ class JobAction final : public Action {
     spec.id = turn.once ? durable_job_id(event) : JobId::from_halves(id_half_, ++last_);
     if (subject) spec.id = as_alarm_job(*spec.id);
     return retry(retry_, turn, [&](Millis&) -> Result<void> {
-      const auto added = control::add(runtime::target_of(node_), spec, runtime::transfer_deadline(Millis{30'000}));
+      const auto added = control::add(runtime::target_of(node_), spec, runtime::transfer_deadline());
       if (added) return {};
       const auto code = added.error().code;
       return fail(code == Code::kOutcomeUnknown ? Code::kTimeout : code, added.error().message);

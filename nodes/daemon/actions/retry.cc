@@ -4,10 +4,12 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "core/base/backoff.h"
+
 namespace headrace::daemon {
 namespace {
 
-Millis next(Millis backoff) { return std::min(2 * backoff, kLongestBackoff); }
+Millis next(Millis backoff) { return Backoff{{}, kLongestBackoff}.after(backoff); }
 
 Millis all_pauses(const RetryPlan& plan) {
   Millis all{0};

@@ -1,23 +1,21 @@
 #include "nodes/daemon/http/readiness.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/peer/disk_verdict.h"
 #include "nodes/control/fan_out.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::daemon {
 
 Result<void> check_readiness(const std::shared_ptr<CallTarget>& target, Millis timeout) {
-  constexpr Millis kFirstPause{2}, kLongestPause{100};
-  const MonoTime deadline = runtime::mono_now() + timeout;
-  NodeId node;  // Zero until the add would be forwarded.
-  for (Millis pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
+  constexpr Backoff kPauses{Millis{2}, Millis{100}};
+  runtime::Poll poll(kPauses, runtime::mono_now() + timeout);
+  for (NodeId node;;) {  // It is zero until the add would be forwarded.
     const std::string where = node.is_zero() ? "" : "at the owner of this node's jobs: ";
-    const auto left = std::chrono::ceil<Millis>(deadline - runtime::mono_now());
     const call::ReadReport question{node, call::ReadReport::Probe::kAdd};
-    control::FanOut own(target, std::max(left, kLongestPause), control::FanOut::Timeout::kStrict);
+    control::FanOut own(target, std::max(poll.left(), kPauses.longest),
+                        control::FanOut::Timeout::kStrict);
     const auto body = own.ask_and_wait(question);
     // The role worker may read no report, but the refusal shows that the owner answers.
     if (!body && body.error().code == Code::kForbidden && !node.is_zero()) return {};
@@ -36,9 +34,9 @@ Result<void> check_readiness(const std::shared_ptr<CallTarget>& target, Millis t
       return {};  // No store here, and an owner of 0.1 or 0.2.
     const auto disk = stores_job ? progress::judge_disk(facts) : progress::Disk::kUnknown;
     if (disk == progress::Disk::kWorks) return {};
-    if (disk == progress::Disk::kHangs || runtime::mono_now() >= deadline)
+    if (disk == progress::Disk::kHangs || poll.is_over())
       return fail(Code::kTimeout, where + "the store does not finish its writes; check the disk");
-    if (stores_job) std::this_thread::sleep_for(pause);
+    if (stores_job) poll.pause();
     if (!stores_job) node = facts.owner;
   }
 }

@@ -1,11 +1,10 @@
 #include "nodes/daemon/status/status_syncs.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/peer/disk_verdict.h"
 #include "nodes/control/fan_out.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::status {
 namespace {
@@ -36,14 +35,10 @@ void update_progress(SurveyedNode& node, const Result<Bytes>& body, Micros waite
 
 void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Millis timeout,
                  Millis stall_after) {
-  constexpr Millis kFirstPause{1}, kLongestPause{100};
   control::FanOut nodes(target, timeout, control::FanOut::Timeout::kStrict);
   const MonoTime start = runtime::mono_now();
   for (SurveyedNode& node : survey.nodes) node.sync_unconfirmed = is_undecided(node);
-  for (Millis pause{0}; runtime::mono_now() < start + stall_after + timeout;
-       pause = std::clamp(2 * pause, kFirstPause, kLongestPause)) {
-    if (std::ranges::none_of(survey.nodes, &SurveyedNode::sync_unconfirmed)) return;
-    std::this_thread::sleep_for(pause);
+  runtime::Poll({Millis{1}, Millis{100}}, start + stall_after + timeout).until([&] {
     const auto waited = std::chrono::floor<Micros>(runtime::mono_now() - start);
     for (SurveyedNode& node : survey.nodes) {
       if (!node.sync_unconfirmed) continue;
@@ -52,7 +47,8 @@ void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Mill
                 [&](const Result<Bytes>& body) { update_progress(node, body, waited); });
     }
     nodes.wait();
-  }
+    return std::ranges::none_of(survey.nodes, &SurveyedNode::sync_unconfirmed);
+  });
 }
 
 }  // namespace headrace::status

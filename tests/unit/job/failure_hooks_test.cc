@@ -112,7 +112,7 @@ TEST_CASE("A hook with an invalid topic is refused") {
 
 TEST_CASE("Each option of a task's backoff replaces the option of the queue") {
   const auto seconds_after = [](unsigned failed, const ParamSet& options) {
-    return task_of_work(options).backoff_of("work", {}).pause(failed, 0.5).count() / 1000;
+    return retry_delay(task_of_work(options).backoff_of("work", {}), failed, 0.5).count() / 1000;
   };
   CHECK(seconds_after(3, {{"backoff", 30}}) == 120);
   CHECK(seconds_after(9, {{"backoff", 30}}) == 600);

@@ -245,10 +245,10 @@ TEST_CASE("The pause before a retry doubles from a second to ten minutes, a quar
       {7, 64}, {8, 128}, {9, 256}, {10, 512}, {11, 600}, {1000, 600}};
   for (const auto& [failed, seconds] : table) {
     INFO("after " << failed);
-    CHECK(TaskTable{}.backoff_of("work", {}).pause(failed, 0.5) == Millis{seconds * 1000});
-    CHECK(TaskTable{}.backoff_of("work", {}).pause(failed, 0.0) == Millis{seconds * 750});
-    CHECK(TaskTable{}.backoff_of("work", {}).pause(failed, 0.999999) < Millis{seconds * 1250});
-    CHECK(TaskTable{}.backoff_of("work", {}).pause(failed, 0.999999) >= Millis{seconds * 1249});
+    CHECK(retry_delay(TaskTable{}.backoff_of("work", {}), failed, 0.5) == Millis{seconds * 1000});
+    CHECK(retry_delay(TaskTable{}.backoff_of("work", {}), failed, 0.0) == Millis{seconds * 750});
+    CHECK(retry_delay(TaskTable{}.backoff_of("work", {}), failed, 0.999999) < Millis{seconds * 1250});
+    CHECK(retry_delay(TaskTable{}.backoff_of("work", {}), failed, 0.999999) >= Millis{seconds * 1249});
   }
 }
 

@@ -208,7 +208,7 @@ TEST_CASE_METHOD(OpenExchange, "an exchange gives up on a silent listener after 
 }
 
 TEST_CASE("the pause between failed visits doubles from 200 ms to 5 s") {
-  Backoff backoff;
+  RedialDelay backoff;
   for (const int pause : {200, 400, 800, 1'600, 3'200, 5'000, 5'000}) {
     backoff.failed(kOpening);
     CHECK(backoff.retry_at() == kOpening + Millis{pause});

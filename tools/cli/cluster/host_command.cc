@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <iostream>
-#include <thread>
 
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/reach.h"
@@ -38,18 +38,17 @@ std::string describe_host_load(const HostLoad& load) {
 // A job may be in transit during one check, so the host must be idle twice in a row.
 Result<HostLoad> wait_until_host_is_idle(Client& client, const std::string& host, Millis timeout,
                                          bool quiet) {
-  constexpr Millis kLookEvery{250};
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  const auto deadline = deadline_after(runtime::mono_now(), timeout);
   std::uint64_t told = 0;
   HostLoad earlier;
-  for (bool was_idle = false;; std::this_thread::sleep_for(kLookEvery)) {
+  // The second look needs its whole pause, even after the deadline.
+  for (bool was_idle = false;; runtime::Poll(Millis{250}).pause()) {
     auto load = load_of_host(client, host, earlier);
-    if (!load && load.error().code == Code::kTimeout && std::chrono::steady_clock::now() < deadline)
-      continue;
+    if (!load && load.error().code == Code::kTimeout && runtime::mono_now() < deadline) continue;
     if (!load || (load->idle() && was_idle)) return load;
     was_idle = load->idle();
     earlier = *load;
-    if (!was_idle && std::chrono::steady_clock::now() >= deadline) return load;
+    if (!was_idle && runtime::mono_now() >= deadline) return load;
     if (!quiet && load->jobs > 0 && std::exchange(told, load->jobs) != load->jobs) {
       std::cerr << "headrace: waiting for " << count_of(load->jobs, "job") << " on " << cell(host)
                 << '\n';

@@ -1,7 +1,6 @@
 #include "tools/cli/cluster/host_control.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
@@ -15,6 +14,7 @@
 #include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_survey.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::cli {
 namespace {
@@ -238,9 +238,9 @@ Result<DaemonView> retire_daemon(Client& daemon, const std::string& heir,
 
 Result<DaemonView> await_retirement(const std::string& name,
                                     const std::function<Result<DaemonView>()>& ask) {
-  constexpr Millis kAskEvery{100};
+  runtime::Poll poll(Millis{100});
   constexpr unsigned kMostLateAnswers = 6;  // In a row.
-  for (unsigned late = 0;; std::this_thread::sleep_for(kAskEvery)) {
+  for (unsigned late = 0;; poll.pause()) {
     auto view = ask();
     late = !view && view.error().code == Code::kTimeout ? late + 1 : 0;
     if (late > 0 && late <= kMostLateAnswers) continue;

@@ -1,11 +1,11 @@
 // `headrace status`: the problems, hosts and queues of the whole cluster on one screen.
 #include <csignal>
 #include <iostream>
-#include <thread>
 
 #include "nodes/client/connection.h"
 #include "nodes/daemon/status/status_json.h"
 #include "nodes/daemon/status/status_syncs.h"
+#include "nodes/threads/poll.h"
 #include "nodes/trust/protection.h"
 #include "tools/cli/cluster/status_options.h"
 #include "tools/cli/cluster/status_text.h"
@@ -82,12 +82,6 @@ int print_status(const Options& options, const Result<status::Status>& all) {
   return static_cast<int>(all->severity);
 }
 
-void pause_status(Millis interval) {
-  for (Millis left = interval; left > Millis{0} && status_interrupted == 0;
-       left -= kShortestStatusWait)
-    std::this_thread::sleep_for(std::min(left, kShortestStatusWait));
-}
-
 int show_status(const Options& options, const StatusPlan& plan) {
   const bool watches = options.has("watch");
   if (watches) {
@@ -105,7 +99,8 @@ int show_status(const Options& options, const StatusPlan& plan) {
     if (!watches) return code;
     if (!redraws && !options.json()) std::cout << std::endl;
     if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
-    pause_status(plan.interval);
+    runtime::Poll(kShortestStatusWait, deadline_after(runtime::mono_now(), plan.interval))
+        .until([] { return status_interrupted != 0; });
   }
   return kDone;
 }

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <iostream>
-#include <thread>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/store/directory.h"
 #include "core/wire/protocol_level.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/cluster/host_control.h"
 #include "tools/cli/daemon/last_start.h"
 #include "tools/cli/json.h"
@@ -18,15 +18,12 @@ namespace {
 
 // A hand-over also waits for a successor during the drain time, which must not be forever.
 bool successor_appears(const Node& node) {
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{5};
   const auto can_succeed = [&node](const Member& member) {
     return member.id != node.id() && member.has_store && member.state == "alive";
   };
-  while (!std::ranges::any_of(node.members(), can_succeed)) {
-    if (std::chrono::steady_clock::now() >= until) return false;
-    std::this_thread::sleep_for(Millis{50});
-  }
-  return true;
+  return runtime::Poll(Millis{50}, runtime::mono_now() + Millis{5'000}).until([&] {
+    return std::ranges::any_of(node.members(), can_succeed);
+  });
 }
 
 // A configuration file is complete, so nothing is added to its options.

@@ -1,4 +1,5 @@
 #include "tools/cli/daemon/node_run.h"
+#include "core/base/timers/shutdown.h"
 #include "nodes/client/default_node.h"
 #include "nodes/daemon/service_manager.h"
 
@@ -29,7 +30,6 @@ namespace headrace::cli {
 
 namespace {
 
-constexpr Millis kDrain{5000};
 constexpr Millis kStopWithin{1000};  // For actions that are stopped after the drain.
 constexpr Millis kLook{1000};        // Between retries of inactive registrations.
 
@@ -91,10 +91,10 @@ std::string remark_on_reload(const daemon::ReloadReport& report) {
 
 // Returns false if an action does not stop, for example while it writes to a full pipe.
 bool stop_in_time(daemon::Daemon& daemon) {
-  std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
+  std::packaged_task<void()> stop([&daemon] { daemon.stop(timers::kDrain); });
   const auto stopped = stop.get_future();
   std::thread(std::move(stop)).detach();
-  return stopped.wait_for(kDrain + kStopWithin) == std::future_status::ready;
+  return stopped.wait_for(timers::kDrain + kStopWithin) == std::future_status::ready;
 }
 
 }  // namespace
@@ -126,7 +126,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   if (started) started = plan.relays.start(*node, log);
   if (!started) {
     daemon->stop(Millis{0});
-    if (!plan.relays.stop(kDrain)) std::_Exit(ended(options, started.error()));
+    if (!plan.relays.stop(timers::kDrain)) std::_Exit(ended(options, started.error()));
     return ended(options, started.error());
   }
   warn_of_typed_passwords(plan.typed_databases, log);
@@ -160,17 +160,17 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   reload_calls.close();
   monitor.set_stopping();
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
-  const bool relayed = plan.relays.stop(kDrain);
+  const bool relayed = plan.relays.stop(timers::kDrain);
   const auto rest = consumers.drain(reloader.drain());
   // A second hand-over would compete with a retirement that is under way.
   const auto credential = runtime::check_credential(*node);
   const bool hands_over = options.has("hand-over") && credential;
-  const bool retired = host.finish_retirement(hands_over ? kLongestDuration : kDrain);
+  const bool retired = host.finish_retirement(hands_over ? kLongestDuration : timers::kDrain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
   const int handed = hands_over && !retired ? hand_over(*node, options, reloader.drain()) : kDone;
   watcher = {};
-  const auto closed =
-      node->close(stopped && relayed && !hands_over ? std::max(rest, kDrain) : kDrain);
+  const auto closed = node->close(stopped && relayed && !hands_over ? std::max(rest, timers::kDrain)
+                                                                    : timers::kDrain);
   host.stop();
   const int code = !credential ? failure(credential.error())
                    : closed    ? handed

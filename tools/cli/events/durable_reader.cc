@@ -3,6 +3,7 @@
 #include <random>
 #include <utility>
 
+#include "core/base/timers/calls.h"
 #include "core/call/event_row.h"
 #include "core/value/value_codec.h"
 #include "nodes/client/connection.h"
@@ -10,8 +11,7 @@
 namespace headrace::cli {
 namespace {
 
-constexpr Millis kDurableStartWithin{40'000};  // The daemon may take 30 s to register.
-constexpr Millis kDurableReadWithin{10'000};
+constexpr Millis kDurableReadWithin{10'000};  // The first read also waits for the registration.
 
 }  // namespace
 
@@ -34,7 +34,7 @@ DurableReader::DurableReader(const Client& client, std::string topic, const OnOp
 
 Result<Bytes> DurableReader::ask_daemon() {
   auto answer = ask(*client::connection_of(client_), call_,
-                    call_.number == 0 ? kDurableStartWithin : kDurableReadWithin);
+                    kDurableReadWithin + (call_.number == 0 ? timers::kCallTimeout : Millis{0}));
   if (!answer) return answer;
   ++call_.number;
   call_.handled.reset();

@@ -1,10 +1,10 @@
 // `headrace sub`: prints events as they come, one line each, until interrupted.
 #include <csignal>
 #include <iostream>
-#include <thread>
 
 #include "core/event/registration/named_filter.h"
 #include "headrace/topic.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/events/durable_reader.h"
 #include "tools/cli/inputs.h"
@@ -118,7 +118,7 @@ int follow_durable(const Options& options, DurableReader reader, std::uint64_t c
       std::cerr << "subscribed\n";
     }
     if (!event || !*event) {
-      std::this_thread::sleep_for(kAskAgain);
+      runtime::Poll(kAskAgain).pause();
       continue;
     }
     print(**event, options.json());

@@ -2,6 +2,7 @@
 #include <functional>
 #include <iostream>
 
+#include "core/base/timers/calls.h"
 #include "core/control/workflow_changes.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
@@ -11,8 +12,6 @@
 
 namespace headrace::cli {
 namespace {
-
-constexpr Millis kOwnersAnswer{30000};
 
 struct ChangeCommand {
   std::string verb, done, summary;
@@ -108,7 +107,7 @@ int run_change(const Arguments& arguments, const ChangeCommand& change) {
 }
 
 Result<JobId> stop_one(Client& client, JobId id, const StopOptions& how) {
-  const auto stopped = client.jobs().stop(id, how, kOwnersAnswer);
+  const auto stopped = client.jobs().stop(id, how, timers::kCallTimeout);
   if (!stopped) return fail(stopped.error());
   const auto job = client.jobs().latest(id);
   // A root that has expired leaves its parts running, and the stop has ended those.
@@ -166,7 +165,7 @@ int run_job_stop(const Arguments& arguments) {
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        [&how](Client& client, JobId id) { return stop_one(client, id, how); },
        [&how](JobControl jobs, const JobFilter& filter) {
-         return jobs.stop_all(filter, how, kOwnersAnswer);
+         return jobs.stop_all(filter, how, timers::kCallTimeout);
        },
        {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        {"headrace job stop 3fa1c07e", "headrace job stop 3fa1c07e --kill-after 10s",

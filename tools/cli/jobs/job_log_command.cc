@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <chrono>
 #include <iostream>
-#include <thread>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/fields.h"
 #include "nodes/control/job_failure.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"
@@ -17,7 +17,6 @@ namespace headrace::cli {
 namespace {
 
 // A worker sends new lines to the owner node at most this often.
-constexpr Millis kLogPollInterval{250};
 
 // Prints what is new in each snapshot of one job.
 class JobLogPrinter final {
@@ -74,7 +73,7 @@ class JobLogPrinter final {
 };
 
 int follow_job_log(const Options& options, Client& client, JobInfo first, Millis timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  runtime::Poll poll(Millis{250}, deadline_after(runtime::mono_now(), timeout));
   const JobId id = first.id;
   JobLogPrinter printer(options.json());
   bool was_reached = true;
@@ -93,14 +92,13 @@ int follow_job_log(const Options& options, Client& client, JobInfo first, Millis
       print_warning(job.error().message + "; still trying to follow the job");
     }
     was_reached = job.has_value();
-    if (std::chrono::steady_clock::now() >= deadline) {
+    if (!poll.pause()) {
       failure({Code::kTimeout, "job " + id.hex() + " has not finished within " +
                                    format_duration(timeout) +
                                    (job ? ", and is still " + describe_unfinished(*job) : "") +
                                    "; the job is not affected"});
       return kNotInTime;
     }
-    std::this_thread::sleep_for(kLogPollInterval);
   }
 }
 

@@ -1,14 +1,13 @@
 // `headrace revoke`: records a revocation, sends it to a node, and waits until the members have it.
 #include <algorithm>
 #include <iostream>
-#include <thread>
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/daemon/status/revocation_check.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/reach.h"
@@ -90,17 +89,13 @@ Result<RecordedRevocation> record_revocation(const Options& options, const std::
 Result<std::vector<RevocationState>> await_confirmations(const Client& client,
                                                          const RecordedRevocation& recorded,
                                                          Millis timeout) {
-  constexpr Millis kShortestRound{500}, kLongestRound{5'000}, kPause{200};
-  const auto deadline = runtime::mono_now() + timeout;
-  for (;; std::this_thread::sleep_for(kPause)) {
-    const auto left = std::chrono::ceil<Millis>(deadline - runtime::mono_now());
+  constexpr Millis kShortestRound{500}, kLongestRound{5'000};
+  for (runtime::Poll poll(Millis{200}, deadline_after(runtime::mono_now(), timeout));;) {
     const auto survey = status::take_survey(client::connection_of(client),
-                                            std::clamp(left, kShortestRound, kLongestRound));
+                                            std::clamp(poll.left(), kShortestRound, kLongestRound));
     if (!survey) return fail(survey.error());
     auto states = status::check_revocation(*survey, recorded.certificates, recorded.by_name);
-    if (runtime::mono_now() >= deadline ||
-        std::ranges::none_of(states, &RevocationState::is_awaited))
-      return states;
+    if (std::ranges::none_of(states, &RevocationState::is_awaited) || !poll.pause()) return states;
   }
 }
 

@@ -1,13 +1,11 @@
 #include "tools/cli/store/store_replica.h"
 
-#include <thread>
-
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/store/directory.h"
 #include "core/store/live_check.h"
 #include "nodes/replica/directory.h"
-#include "nodes/threads/clock.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/command.h"
 #include "tools/cli/store/stored_jobs.h"
 
@@ -60,8 +58,8 @@ ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime
   ReplicaFreshness found{State::kStopped, config ? config->name : "of this host",
                          directory.fresh_at()};
   if (!is_held_by_a_node(data)) return found;
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), patience);
-  for (unsigned unnoted = 0;; std::this_thread::sleep_for(kLookEvery)) {
+  runtime::Poll poll(kLookEvery, deadline_after(runtime::mono_now(), patience));
+  for (unsigned unnoted = 0;;) {
     const bool is_usable = directory.has_replica().value_or(false) && !directory.damage();
     if (const auto time = directory.fresh_at()) found.fresh_at = time;
     // A time in the future was recorded before the clock was set back.
@@ -70,8 +68,7 @@ ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime
     // A new copy lacks the file until the host has opened the copy.
     unnoted = is_usable && !directory.notes_freshness() ? unnoted + 1 : 0;
     if (unnoted > 0) found.state = State::kUnknown;
-    if (found.state == State::kFresh || unnoted * kLookEvery > Millis{1'000} ||
-        runtime::mono_now() >= deadline)
+    if (found.state == State::kFresh || unnoted * kLookEvery > Millis{1'000} || !poll.pause())
       return found;
   }
 }

@@ -1,4 +1,5 @@
 // What a turn of the Peer asks for, carried out.
+#include "core/base/timers/owners.h"
 #include "core/engine/store_parts.h"
 #include "core/wire/kinds.h"
 #include "core/wire/leaf.h"
@@ -195,7 +196,7 @@ void Machine::act(Note& action) {
   }
   if (std::string_view(action.code.name()) == "job.duplicates_possible") {
     world_.ledger.successor_given_up(plan_.number);
-    world_.ledger.check_warning(world_.events.now(), action.text, kSilentOwnerWait);
+    world_.ledger.check_warning(world_.events.now(), action.text, timers::kSilentOwnerWait);
   }
   if (std::string_view(action.code.name()) == "job.results_dropped") world_.ledger.drops_results.insert(plan_.number);
   if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);

@@ -133,7 +133,7 @@ void JobOutcomes::retry(Turn& turn, const JobPtr& job, std::optional<Millis> aft
   if (job->expired(turn.wall))
     return finisher_.cancel(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   const Backoff backoff = queues_.table()->tasks().backoff_of(job->topic, lane.queue->spec);
-  const Millis pause = after.value_or(backoff.pause(job->attempts, random_.unit()));
+  const Millis pause = after.value_or(retry_delay(backoff, job->attempts, random_.unit()));
   waiting_.add_paused(turn, *job, pause);
   if (after && job->attempts == 1) lane.failed_job = 0;  // The stated time excuses one pause.
   if (job->stored()) storage_.journal().failed(turn, *job);

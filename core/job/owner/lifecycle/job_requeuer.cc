@@ -2,19 +2,19 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
+
 namespace headrace::job {
 namespace {
 
 constexpr Millis kAsidePayload{10'000};
-constexpr Millis kFirstHandBackPause{100};
-constexpr Millis kLongestHandBackPause{30'000};
+constexpr Backoff kHandBackPauses{Millis{100}, Millis{30'000}};
 constexpr Millis kReturnsWithin{5'000};  // In addition to the time that the last round took.
 
 // A hand-back is no attempt, so only a pause prevents a tight loop. The first one has no pause.
 Millis pause_after(std::uint32_t hand_backs, const QueueSpec& queue) {
   if (hand_backs < 2) return {};
-  const Millis doubled = kFirstHandBackPause * (1 << std::min(hand_backs - 2, 16U));
-  return std::min({doubled, kLongestHandBackPause, queue.max_backoff});
+  return std::min(kHandBackPauses.after_pauses(hand_backs - 2), queue.max_backoff);
 }
 
 // Whether the job must not run again.
