@@ -45,6 +45,7 @@ struct FindAdds {
     NodeId heir{};  // The target of the owner's last hand-over, which took keys along.
     std::uint64_t heir_version = 0;  // See PlacementTable::heir_version().
 
+    std::size_t items() const { return matches.size(); }
     void fields(auto& f) {
       f.list(matches, kMostJobs).later(has_inherited_keys, false);
       f.later(spare_bytes, std::uint64_t{0})
@@ -56,6 +57,7 @@ struct FindAdds {
   std::vector<Question> jobs{};
 
   NodeId addressee() const { return at; }
+  std::size_t items() const { return jobs.size(); }
   void fields(auto& f) { f.id(at).list(jobs, kMostJobs); }
 };
 

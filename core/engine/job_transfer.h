@@ -12,6 +12,7 @@
 #include "core/engine/placement_table.h"
 #include "core/engine/store_mover.h"
 #include "core/engine/succession/add_inquiries.h"
+#include "core/engine/succession/id_hand_over.h"
 #include "core/engine/succession/order_waits.h"
 #include "core/engine/succession/owed_work.h"
 #include "core/engine/succession/place_holds.h"
@@ -34,7 +35,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     SharedSettings& settings;
     PlacementTable where;
     std::function<void(const job::Job& job, const NodeId& to)> left;
-    AskOwner ask;
+    OwnerCalls calls;
     bool is_set = false;  // This is the node of a replica set.
   };
   // The progress of a queue's waiting jobs towards the owner that keeps this node's jobs.
@@ -239,16 +240,16 @@ class JobTransfer final : private outbox::Relay::Carrier {
 
   const NodeId self_;
   Parts parts_;
-  TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
+  TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.calls};
   OrderWaits waits_{self_, parts_.owner, parts_.where, parts_.settings};
   PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
   OwedWorkRecord owed_{self_, parts_.where};
   OwingHosts owing_{self_, parts_.where};
   RemotePlaces places_{self_, parts_.owner, parts_.where, owing_};
-  AddInquiries inquiries_{self_, parts_.is_set, parts_.where, places_, owing_, parts_.ask};
-  IdHandOver ids_{parts_.owner, parts_.ask};
+  AddInquiries inquiries_{self_, parts_.is_set, parts_.where, places_, owing_, parts_.calls};
+  IdHandOver ids_{parts_.owner, parts_.calls};
   StoreMover mover_{self_, parts_.owner, parts_.relay,
-                    HistoryMover(parts_.owner, parts_.where, parts_.ask),
+                    HistoryMover(parts_.owner, parts_.where, parts_.calls),
                     [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);
                     }};

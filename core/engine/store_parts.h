@@ -8,6 +8,7 @@
 
 #include "core/engine/atomic_writer.h"
 #include "core/engine/byte_budget.h"
+#include "core/engine/owner_calls.h"
 #include "core/engine/record_feed.h"
 #include "core/engine/store_generation.h"
 #include "core/engine/waiting_calls.h"
@@ -71,6 +72,7 @@ class Service {
   NodeContext& node_ = parts_.node;
   Turn& turn_ = node_.turn;
   CallRouter& router_ = parts_.router;
+  const OwnerCalls calls_{router_, turn_};
   PendingCalls& pending_calls_ = router_.pending_calls();
   SharedSettings& settings_ = parts_.settings;
 };

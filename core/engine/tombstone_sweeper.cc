@@ -58,17 +58,15 @@ void TombstoneSweeper::proceed(Turn& turn) {
       call::FindIds question{inquiry.to_ask.back(), {}, !inquiry.retired};
       for (const auto& one : inquiry.tombstones) question.ids.push_back(one.id);
       answer_by_ = turn.mono + timers::kCallTimeout;
-      return ask_(std::move(question),
-                  [this, asked = questions_](Turn& later, const Result<Bytes>& answer) {
-                    if (answer && asked == questions_) answered(later, *answer);
-                  });
+      return calls_.ask<call::FindIds::Found>(
+          std::move(question), [this, asked = questions_](Turn& later, const auto& found) {
+            if (found && asked == questions_) answered(later, *found);
+          });
     }
   }
 }
 
-void TombstoneSweeper::answered(Turn& turn, BytesView answer) {
-  call::FindIds::Found found;
-  if (!call::from_bytes(answer, found)) return;  // The node counts as silent.
+void TombstoneSweeper::answered(Turn& turn, call::FindIds::Found found) {
   Inquiry& inquiry = inquiries_.back();
   std::ranges::sort(found.indexes);
   std::vector<job::Job> unclaimed;

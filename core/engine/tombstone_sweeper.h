@@ -8,8 +8,8 @@
 // Owned by JobTransfer. One thread, one batch of ids at a time, and nothing blocks.
 #pragma once
 
+#include "core/engine/owner_calls.h"
 #include "core/engine/placement_table.h"
-#include "core/engine/succession/id_hand_over.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
@@ -17,8 +17,8 @@ namespace headrace {
 class TombstoneSweeper final {
  public:
   // `owner` and `where` must outlive the sweeper.
-  TombstoneSweeper(job::JobOwner& owner, const PlacementTable& where, AskOwner ask)
-      : owner_(owner), where_(where), ask_(std::move(ask)) {}
+  TombstoneSweeper(job::JobOwner& owner, const PlacementTable& where, const OwnerCalls& calls)
+      : owner_(owner), where_(where), calls_(calls) {}
 
   void end_turn(Turn& turn);
   MonoTime next_timer(const Now& now) const;
@@ -33,12 +33,12 @@ class TombstoneSweeper final {
 
   void begin(Turn& turn, std::vector<job::Job> tombstones);
   void proceed(Turn& turn);
-  void answered(Turn& turn, BytesView answer);
+  void answered(Turn& turn, call::FindIds::Found found);
   void go_without_answer(const Now& now);
 
   job::JobOwner& owner_;
   const PlacementTable& where_;
-  const AskOwner ask_;
+  const OwnerCalls calls_;
   bool reading_ = false;
   std::vector<Inquiry> inquiries_;  // The last inquiry is in progress.
   std::uint64_t questions_ = 0;

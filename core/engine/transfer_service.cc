@@ -15,19 +15,12 @@ constexpr Millis kBeaconAnsweredWithin{250};
 }  // namespace
 
 Result<void> TransferService::open(const Snapshot& store) {
-  const AskOwner ask = [this](call::Any question,
-                              const std::function<void(Turn&, const Result<Bytes>&)>& then) {
-    router_.ask_own(
-        std::move(question),
-        [this, then](const Answer& answer) { then(turn_, std::get<Bytes>(answer)); },
-        [this, then](const Error& error) { then(turn_, fail(error)); });
-  };
   parts_.job_transfer = std::make_unique<JobTransfer>(
       node_.config.id,
       JobTransfer::Parts{
           *parts_.owner, parts_.intake, *parts_.relay, settings_,
           PlacementTable(node_.config.id, settings_, node_.membership, node_.owners, node_.random),
-          [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask,
+          [this](const job::Job& job, const NodeId& to) { left(job, to); }, calls_,
           node_.config.is_replica_set});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());

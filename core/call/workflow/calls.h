@@ -101,12 +101,14 @@ struct FindWaits {
   struct Found {
     std::vector<Holding> holdings{};  // One for each key.
 
+    std::size_t items() const { return holdings.size(); }
     void fields(auto& f) { f.list(holdings, limits::kIdsInQuestion); }
   };
   NodeId at{};
   std::vector<JobId> keys{};
 
   NodeId addressee() const { return at; }
+  std::size_t items() const { return keys.size(); }
   void fields(auto& f) { f.id(at).ids(keys, limits::kIdsInQuestion); }
 };
 

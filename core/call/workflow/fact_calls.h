@@ -63,6 +63,7 @@ struct ExchangeFacts {
     std::vector<FactProgress> progress{};  // One for each fact of the call.
     std::vector<WorkflowFact> listed{};
 
+    std::size_t items() const { return progress.size(); }
     void fields(auto& f) { f.list(progress, kMostFacts).list(listed, kMostFacts); }
   };
   NodeId at{};
@@ -71,6 +72,7 @@ struct ExchangeFacts {
   std::optional<FactKey> list_after{};  // Asks for a page of the receiver's own facts.
 
   NodeId addressee() const { return at; }
+  std::size_t items() const { return facts.size(); }
   void fields(auto& f) {
     f.id(at).list(facts, kMostFacts).list(obsolete, kMostFacts).maybe(list_after);
   }

@@ -114,7 +114,8 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   std::erase_if(sources_, [&](const auto& one) {
     const Source& source = one.second;
     if (source.is_given_up && has_other_duties()) return false;  // Later adds must not wait again.
-    return source.asked_until == MonoTime::min() && source.waiting.empty() && !source.is_asked;
+    return source.asked_until == MonoTime::min() && source.waiting.empty() &&
+           !source.calls.is_open();
   });
   if (turn.mono < prune_at_) return;
   prune_at_ = turn.mono + kReviewInquiriesEvery;
@@ -148,18 +149,17 @@ void AddInquiries::prolong(const Now& now, const NodeId& owner) {
   Source& source = sources_.at(owner);
   if (source.asked_until <= source.keyless_at) return;
   const MonoTime until = source.asked_until = now.mono + std::chrono::minutes{1};
-  const auto then = [this, owner, until](Turn& later, const Result<Bytes>& answer) {
-    call::FindAdds::Found found;
+  const auto then = [this, owner, until](Turn& later, const auto& found) {
     const auto asked = sources_.find(owner);
     if (asked == sources_.end() || asked->second.asked_until != until) return;
-    if (!answer || !call::from_bytes(*answer, found)) {
+    if (!found) {
       asked->second.asked_until = later.mono + kReviewInquiriesEvery;
-    } else if (!found.has_inherited_keys) {
+    } else if (!found->has_inherited_keys) {
       asked->second.keyless_at = asked->second.asked_until = later.mono;
       review_at_ = {};
     }
   };
-  ask_(call::FindAdds{where_.successor(owner)}, then);
+  calls_.ask<call::FindAdds::Found>(call::FindAdds{where_.successor(owner)}, then);
 }
 
 void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
@@ -174,10 +174,9 @@ void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
                               : source.waiting.push_back(std::move(item));
   }
   const bool has_work = !source.waiting.empty() || !source.sent.empty();
-  if (is_able && (!is_there || has_work))
-    source.silent_since = std::min(source.silent_since, turn.mono);
-  const bool is_overdue =
-      source.silent_since != kNever && turn.mono >= source.silent_since + timers::kSilentOwnerWait;
+  if (is_able && (!is_there || has_work)) source.calls.need_answer(turn.mono);
+  const MonoTime silent_since = source.calls.silent_since();
+  const bool is_overdue = turn.mono - timers::kSilentOwnerWait >= silent_since;
   if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
     warn_of_duplicates(turn, where_.name_of(owner), "has been silent for 20 s");
   }
@@ -186,40 +185,37 @@ void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
     for (const Item& item : std::exchange(source.waiting, {})) close_question(turn, *item.inquiry);
   }
   // A question without jobs finds out whether a silent owner answers again.
-  if (!is_able || !is_there || source.silent_since == kNever || turn.mono < source.retry_at) return;
+  if (!is_able || !is_there || silent_since == kNever || turn.mono < source.calls.due()) return;
   // A host that has not declared its work may still take jobs itself.
   const OwingHosts::Host* host = owing_.find(owner);
-  if ((host != nullptr && !host->has_declared) || std::exchange(source.is_asked, true)) return;
+  if (host != nullptr && !host->has_declared) return;
   call::FindAdds call{owner};
   for (; !source.waiting.empty() && call.jobs.size() < call::FindAdds::kMostJobs;
        source.waiting.pop_front())
     call.jobs.push_back(source.sent.emplace_back(std::move(source.waiting.front())).question);
-  ask_(std::move(call), [this, asked, &source](Turn& later, const Result<Bytes>& answer) {
-    on_answer(later, asked, source, answer);
-  });
+  calls_.ask<call::FindAdds::Found>(source.calls, std::move(call),
+                                    [this, asked, &source](Turn& later, const auto& found) {
+                                      on_answer(later, asked, source, found);
+                                    });
 }
 
 void AddInquiries::on_answer(Turn& turn, const NodeId& asked, Source& source,
-                             const Result<Bytes>& answer) {
-  source.is_asked = false;
+                             const Result<call::FindAdds::Found>& found) {
   const auto sent = std::exchange(source.sent, {});
-  call::FindAdds::Found found;
-  if (!answer || !call::from_bytes(*answer, found) || found.matches.size() < sent.size()) {
+  if (!found) {
     source.waiting.insert(source.waiting.begin(), sent.begin(), sent.end());
-    source.retry_at = turn.mono + kReviewInquiriesEvery;
-    return;
+    return source.calls.pause_until(turn.mono + kReviewInquiriesEvery);
   }
-  source.silent_since = kNever;
   source.is_given_up = false;
   review_at_ = {};
   // A key that has left is at the heir by now, but may not have been there at an earlier question.
-  const bool asks_heir = follows(asked, source, found.heir, found.heir_version);
+  const bool asks_heir = follows(asked, source, found->heir, found->heir_version);
   for (std::size_t i = 0; i < sent.size(); ++i) {
-    const auto& match = found.matches[i];
+    const auto& match = found->matches[i];
     auto& known = sent[i].inquiry->matches[sent[i].job];
     if (match.has_id || (match.key_holder && !known.has_id)) known = match;
     if (asks_heir && !sent[i].question.key.empty() && !known.key_holder) {
-      sources_[found.heir].waiting.push_back(sent[i]);
+      sources_[found->heir].waiting.push_back(sent[i]);
     } else {
       close_question(turn, *sent[i].inquiry);
     }

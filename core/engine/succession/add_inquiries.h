@@ -19,7 +19,7 @@
 #include <map>
 #include <memory>
 
-#include "core/engine/succession/id_hand_over.h"
+#include "core/engine/owner_calls.h"
 #include "core/engine/succession/remote_places.h"
 
 namespace headrace {
@@ -27,13 +27,13 @@ namespace headrace {
 class AddInquiries final {
  public:
   AddInquiries(NodeId self, bool is_set, PlacementTable& where, const RemotePlaces& places,
-               const OwingHosts& owing, AskOwner ask)
+               const OwingHosts& owing, const OwnerCalls& calls)
       : self_(self),
         is_set_(is_set),
         where_(where),
         places_(places),
         owing_(owing),
-        ask_(std::move(ask)) {}
+        calls_(calls) {}
 
   void open(const Now& now);
   // From now on, adds ask `owner` or its successor.
@@ -63,8 +63,8 @@ class AddInquiries final {
     std::vector<Item> sent{};
     bool has_own_jobs = false;  // See AskedOwner.
     NodeId followed_to{};       // The owner has handed those jobs on to this node.
-    bool is_asked = false, is_given_up = false;
-    MonoTime silent_since = kNever, retry_at{};
+    CallSeries calls{};
+    bool is_given_up = false;
     MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this node.
   };
 
@@ -78,14 +78,15 @@ class AddInquiries final {
   bool follows(const NodeId& asked, const Source& source, const NodeId& heir,
                std::uint64_t heir_version) const;
   void review(Turn& turn, const NodeId& asked, Source& source);
-  void on_answer(Turn& turn, const NodeId& asked, Source& source, const Result<Bytes>& answer);
+  void on_answer(Turn& turn, const NodeId& asked, Source& source,
+                 const Result<call::FindAdds::Found>& found);
 
   const NodeId self_;
   const bool is_set_;
   PlacementTable& where_;
   const RemotePlaces& places_;
   const OwingHosts& owing_;
-  const AskOwner ask_;
+  const OwnerCalls calls_;
   std::map<NodeId, Source> sources_;  // An entry stays while its question is open.
   // The new jobs that have a unique key and are not admitted yet, by that key.
   std::multimap<std::string, std::pair<std::weak_ptr<job::Inquiry>, std::size_t>> by_key_;

@@ -41,15 +41,12 @@ void HistoryMover::advance(Turn& turn, const Packed& packed) {
 
 // The target keeps the other half of its free space for new jobs and for compactions.
 void HistoryMover::ask_for_room(const Packed& packed) {
-  ask_(call::FindAdds{move_->target.node},
-       [move = move_, packed](Turn& later, const Result<Bytes>& answer) {
-         if (!answer) return packed(later, fail(answer.error()));
-         call::FindAdds::Found found;
-         if (!call::from_bytes(*answer, found))
-           return packed(later, fail(Code::kProtocol, "the successor's answer cannot be read"));
-         move->room = found.spare_bytes / 2;
-         packed(later, job::TransferSelection{});
-       });
+  const auto answered = [move = move_, packed](Turn& later, const auto& found) {
+    if (!found) return packed(later, fail(found.error()));
+    move->room = found->spare_bytes / 2;
+    packed(later, job::TransferSelection{});
+  };
+  calls_.ask<call::FindAdds::Found>(call::FindAdds{move_->target.node}, answered);
 }
 
 void HistoryMover::measure(Turn& turn, const Packed& packed) {

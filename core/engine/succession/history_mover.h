@@ -14,7 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "core/engine/succession/id_hand_over.h"
+#include "core/engine/owner_calls.h"
+#include "core/engine/placement_table.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
@@ -35,8 +36,8 @@ class HistoryMover final {
   // Gets the next batch, which may be empty, or the reason for a pause.
   using Packed = std::function<void(Turn& turn, Result<job::TransferSelection> packing)>;
 
-  HistoryMover(job::JobOwner& owner, const PlacementTable& where, AskOwner ask)
-      : owner_(owner), where_(where), ask_(std::move(ask)) {}
+  HistoryMover(job::JobOwner& owner, const PlacementTable& where, const OwnerCalls& calls)
+      : owner_(owner), where_(where), calls_(calls) {}
 
   void aim_at(const Target& target);
   std::uint64_t left(const Now& now);
@@ -66,7 +67,7 @@ class HistoryMover final {
 
   job::JobOwner& owner_;
   const PlacementTable& where_;
-  const AskOwner ask_;
+  const OwnerCalls calls_;
   std::shared_ptr<Move> move_ = std::make_shared<Move>();
   // By receiver, because an earlier target may not have answered yet.
   std::map<NodeId, std::vector<job::JobPtr>> in_flight_;

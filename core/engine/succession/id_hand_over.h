@@ -5,19 +5,17 @@
 // harm, so nothing is stored about the pass. Owned by JobTransfer. One thread.
 #pragma once
 
-#include "core/call/calls.h"
+#include "core/engine/owner_calls.h"
 #include "core/engine/placement_table.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
 
-// Calls another owner. `then` gets the body of the answer, or the error.
-using AskOwner =
-    std::function<void(call::Any call, std::function<void(Turn&, const Result<Bytes>&)> then)>;
-
 class IdHandOver final {
  public:
-  IdHandOver(job::JobOwner& owner, AskOwner ask) : owner_(owner), ask_(std::move(ask)) { reset(); }
+  IdHandOver(job::JobOwner& owner, const OwnerCalls& calls) : owner_(owner), calls_(calls) {
+    reset();
+  }
 
   // Call at each step of the hand-over. Returns true while the successor has all IDs. A host of a
   // new replica set passes `with_unfinished`, because its running jobs stay.
@@ -64,19 +62,19 @@ class IdHandOver final {
     for (const auto hash : page.unfinished) {
       if (pass->unfinished.size() < StayingIds::kMost) pass->unfinished.insert(hash);
     }
-    const auto end = [pass, next = page.next](Turn& later, const Result<Bytes>& answer) {
+    const auto end = [pass, next = page.next](Turn& later, const Result<Answer>& answer) {
       if (!answer) return pass->put_off(later, answer.error());
       pass->ready_at = {};
       pass->trouble.clear();
       pass->next = next;
       if (pass->is_behind) ++pass->full_pages;
     };
-    if (page.ids.empty()) return end(turn, Bytes{});
-    ask_(call::KeepIds{pass->successor, page.ids}, end);
+    if (page.ids.empty()) return end(turn, Answer{});
+    calls_.ask(call::KeepIds{pass->successor, page.ids}, end);
   }
 
   job::JobOwner& owner_;
-  const AskOwner ask_;
+  const OwnerCalls calls_;
   std::shared_ptr<Pass> pass_;  // A late answer changes only the pass that has asked.
 };
 

@@ -101,7 +101,7 @@ void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Repl
 
 bool FactSpreader::is_idle() const {
   return facts_.to_spread().empty() && std::ranges::none_of(recipients_, [this](const auto& one) {
-           return has_news(one.second) && !one.second.has_failed &&
+           return has_news(one.second) && !one.second.calls.has_failed() &&
                   owners_.reach_for_facts(one.first) == Reach::kOnline;
          });
 }
@@ -118,7 +118,7 @@ void FactSpreader::end_turn() {
   advance_at_ = kNever;
   for (const NodeId& owner : owners_.list()) recipients_.try_emplace(owner);
   for (auto& [owner, recipient] : recipients_) {
-    if (!recipient.under_way) advance(owner, recipient);
+    if (!recipient.calls.is_open()) advance(owner, recipient);
   }
 }
 
@@ -132,22 +132,35 @@ void FactSpreader::take_new_facts() {
 
 void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
   const Reach reach = owners_.reach_for_facts(owner);
-  auto& stops = recipient.unreleased;
-  for (; !stops.empty() && !facts_.unreleased().contains(stops.back()); stops.pop_back())
-    recipient.awaited = last_serial_;
-  const bool is_told =
-      reach == Reach::kTooOld ||
-      (stops.empty() && (!has_news(recipient) || recipient.told >= recipient.awaited));
-  if (recipient.waiter && (is_told || reach == Reach::kOffline))
-    std::exchange(recipient.waiter, {})(is_told);
+  wake_waiter(recipient, reach);
+  // An old owner has no list, and the workflows here would wait for that list in vain.
   if (reach == Reach::kTooOld) recipient.list_after.reset();
+  // These keys would pile up during a long absence. The owner deletes such facts itself later.
   if (reach != Reach::kOnline) return recipient.obsolete.clear();
   const bool is_urgent = has_news(recipient) || recipient.list_after || !recipient.obsolete.empty();
   if (!is_urgent && recipient.unapplied.empty()) return;
-  if (turn_.mono < recipient.poll_at && (!is_urgent || recipient.has_failed))
-    return void(advance_at_ = std::min(advance_at_, recipient.poll_at));
+  // A stop must not wait for the next poll, but a refusing owner must not be called without a break.
+  const bool may_skip_pause = is_urgent && !recipient.calls.has_failed();
+  if (may_skip_pause || turn_.mono >= recipient.calls.due()) return exchange(owner, recipient);
+  advance_at_ = std::min(advance_at_, recipient.calls.due());
+}
 
-  call::ExchangeFacts call{.at = owner, .list_after = recipient.list_after};
+void FactSpreader::wake_waiter(Recipient& recipient, Reach reach) const {
+  // A stop gets its serial only at its release, so the waiter's goal must move up to that serial.
+  auto& stops = recipient.unreleased;
+  for (; !stops.empty() && !facts_.unreleased().contains(stops.back()); stops.pop_back())
+    recipient.awaited = last_serial_;
+  // The awaited fact may have been deleted, and `told` would then never reach its serial.
+  const bool has_all = !has_news(recipient) || recipient.told >= recipient.awaited;
+  // An old owner stores no facts, and would otherwise never get an outcome.
+  const bool is_told = reach == Reach::kTooOld || (stops.empty() && has_all);
+  if (recipient.waiter && (is_told || reach == Reach::kOffline))
+    std::exchange(recipient.waiter, {})(is_told);
+}
+
+// Facts that the owner has not applied get only half of the room, so that they cannot hold up new
+// facts. They take turns, so that a few blocked facts cannot hide the progress of the others.
+std::vector<std::uint64_t> FactSpreader::choose_facts(Recipient& recipient) const {
   std::vector<std::uint64_t> serials;
   auto open = recipient.unapplied.upper_bound(recipient.polled);
   for (; open != recipient.unapplied.end() && serials.size() < kFactsAtOnce / 2; ++open)
@@ -156,28 +169,37 @@ void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
   for (auto at = by_serial_.upper_bound(recipient.told);
        at != by_serial_.end() && serials.size() < kFactsAtOnce; ++at)
     serials.push_back(at->first);
+  return serials;
+}
+
+void FactSpreader::exchange(const NodeId& owner, Recipient& recipient) {
+  call::ExchangeFacts call{.at = owner, .list_after = recipient.list_after};
+  const auto serials = choose_facts(recipient);
   for (const auto serial : serials) call.facts.push_back(facts_.find(by_serial_.at(serial))->fact);
   for (auto& keys = recipient.obsolete; !keys.empty() && call.obsolete.size() < kFactsAtOnce;
        keys.pop_back())
     call.obsolete.push_back(keys.back());
 
-  const auto replied = [this, &recipient, serials, after = call.list_after](const auto& reply) {
-    recipient.under_way = false;
-    recipient.has_failed = !reply;
+  const auto replied = [this, &recipient, serials, after = call.list_after](Turn&,
+                                                                            const auto& reply) {
     if (reply) on_reply(recipient, serials, *reply);
+    // If the list was asked for anew meanwhile, advancing would skip its first pages.
     if (reply && after && recipient.list_after == after) {
       const bool is_last = reply->listed.size() < kFactsAtOnce;
       recipient.list_after = is_last ? std::nullopt : std::optional(reply->listed.back().key);
     }
     recipient.pause = timers::kFactPauses.after(recipient.pause);
-    recipient.poll_at = turn_.mono + recipient.pause;
+    recipient.calls.pause_until(turn_.mono + recipient.pause);
     advance_at_ = turn_.mono;
   };
-  recipient.under_way = true;
   // A power loss must not undo a fact that another owner has obeyed.
   if (has_news(recipient)) meta::touch(turn_.batch(Level::kDisk));
+  recipient.calls.begin();
   turn_.when(has_news(recipient) ? turn_.after(Level::kDisk) : After{},
-             [this, call, replied](Turn&) { owners_.exchange_facts(call, replied); });
+             [this, &recipient, call, replied](Turn&) {
+               calls_.ask<call::ExchangeFacts::Reply>(recipient.calls, call, replied);
+               recipient.calls.end();
+             });
 }
 
 void FactSpreader::on_reply(Recipient& recipient, const std::vector<std::uint64_t>& serials,

@@ -18,8 +18,8 @@ namespace headrace {
 class FactSpreader final {
  public:
   // The arguments must outlive the spreader.
-  FactSpreader(Turn& turn, job::FactTable& facts, OtherOwners& owners)
-      : turn_(turn), facts_(facts), owners_(owners) {}
+  FactSpreader(Turn& turn, job::FactTable& facts, OtherOwners& owners, const OwnerCalls& calls)
+      : turn_(turn), facts_(facts), owners_(owners), calls_(calls) {}
 
   call::ExchangeFacts::Reply answer(const call::ExchangeFacts& call);
   // With `asks`, this owner asks for all facts of the member.
@@ -53,9 +53,8 @@ class FactSpreader final {
     std::optional<FactKey> list_after{};
     std::function<void(bool)> waiter{};
     std::uint64_t awaited = 0;
-    bool under_way = false, has_failed = false;
+    CallSeries calls{};
     Millis pause{};
-    MonoTime poll_at{};
   };
 
   void take_new_facts();
@@ -63,6 +62,9 @@ class FactSpreader final {
     return by_serial_.upper_bound(recipient.told) != by_serial_.end();
   }
   void advance(const NodeId& owner, Recipient& recipient);
+  void wake_waiter(Recipient& recipient, Reach reach) const;
+  std::vector<std::uint64_t> choose_facts(Recipient& recipient) const;
+  void exchange(const NodeId& owner, Recipient& recipient);
   void on_reply(Recipient& recipient, const std::vector<std::uint64_t>& serials,
                 const call::ExchangeFacts::Reply& reply);
   void review();
@@ -71,6 +73,7 @@ class FactSpreader final {
   Turn& turn_;
   job::FactTable& facts_;
   OtherOwners& owners_;
+  const OwnerCalls calls_;
   std::map<FactKey, Spread> spreads_;
   std::map<std::uint64_t, FactKey> by_serial_;
   std::uint64_t last_serial_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
 #include "core/call/fields.h"
 #include "core/job_store/outcome_rows.h"
 #include "core/store/meta.h"
@@ -9,17 +10,18 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kShortestCourierPause{10}, kLongestCourierPause{5'000};
+constexpr Backoff kCourierPauses{Millis{10}, Millis{5'000}};
 constexpr Millis kLookForOwners{1'000};
 
 }  // namespace
 
 MonoTime OutcomeCourier::due(const Exchange& exchange) const {
-  if (exchange.under_way) return kNever;
-  if (!exchange.last_key.is_zero()) return exchange.ended;
+  // A pass over the keys goes on without a pause.
+  if (exchange.calls.is_open() || !exchange.last_key.is_zero()) return exchange.calls.due();
+  // A new outcome must not inherit the long pause of outcomes that nobody has claimed.
   const bool has_news = exchange.news != table_.unclaimed_news();
-  return exchange.ended +
-         (has_news ? std::min(exchange.pause, kShortestCourierPause) : exchange.pause);
+  return exchange.calls.due() +
+         (has_news ? std::min(exchange.pause, kCourierPauses.first) : exchange.pause);
 }
 
 void OutcomeCourier::end_turn(const NodeId& successor) {
@@ -56,16 +58,18 @@ void OutcomeCourier::begin(const NodeId& owner, bool takes_all) {
   auto at = unclaimed.upper_bound(exchange.last_key);
   for (; at != unclaimed.end() && keys.size() < limits::kIdsInQuestion; ++at) keys.push_back(*at);
   exchange.last_key = at != unclaimed.end() ? keys.back() : JobId{};
-  exchange.under_way = true;
+  exchange.calls.begin();
   if (takes_all || keys.empty()) return send(owner, choose(keys));
-  owners_.find_waits({owner, keys}, [this, owner, keys](const auto& holdings) {
+  const auto answered = [this, owner, keys](Turn&, const auto& found) {
     std::vector<JobId> claimed;
-    for (std::size_t i = 0; holdings && i < keys.size(); ++i) {
-      if ((*holdings)[i].has_parent) claimed.push_back(keys[i]);
+    for (std::size_t i = 0; found && i < keys.size(); ++i) {
+      if (found->holdings[i].has_parent) claimed.push_back(keys[i]);
     }
-    if (!holdings) exchanges_[owner].last_key = {};
+    // Ending the pass makes the courier pause. It would otherwise ask a failing owner without a break.
+    if (!found) exchanges_[owner].last_key = {};
     send(owner, choose(claimed));
-  });
+  };
+  calls_.ask<call::FindWaits::Found>(call::FindWaits{owner, keys}, answered);
 }
 
 OutcomeCourier::Shipments OutcomeCourier::choose(const std::vector<JobId>& keys) const {
@@ -85,13 +89,7 @@ OutcomeCourier::Shipments OutcomeCourier::choose(const std::vector<JobId>& keys)
 // A power loss could undo an outcome that is not synced, and the part could then end differently.
 void OutcomeCourier::send(const NodeId& owner, const Shipments& shipments) {
   if (shipments->empty()) return end(owner, false);
-  const auto put = [this, owner, shipments](Bytes rows) {
-    owners_.put_outcomes({owner, std::move(rows)}, [this, owner, shipments](bool stored) {
-      if (stored) erase(*shipments);
-      end(owner, stored);
-    });
-  };
-  turn_.read([this, owner, shipments, put](const Snapshot& snapshot) -> Continuation {
+  turn_.read([this, owner, shipments](const Snapshot& snapshot) -> Continuation {
     job::OutcomeReader reader(snapshot, limits::kPartPageBytes);
     call::PutOutcomes::Rows rows;
     Result<std::size_t> covered;
@@ -101,13 +99,28 @@ void OutcomeCourier::send(const NodeId& owner, const Shipments& shipments) {
       one.indexes.resize(covered.value_or(0));
     }
     const auto bytes = std::make_shared<Bytes>(call::to_bytes(std::move(rows)));
-    return [this, owner, put, bytes, good = covered.has_value(),
+    return [this, owner, shipments, bytes, good = covered.has_value(),
             damage = reader.found_damage()](Turn&) {
       if (damage || !good) turn_.found_damage();
       if (!good) return end(owner, false);
       meta::touch(turn_.batch(Level::kDisk));
-      turn_.when(turn_.after(Level::kDisk), [put, bytes](Turn&) { put(std::move(*bytes)); });
+      turn_.when(turn_.after(Level::kDisk), [this, owner, shipments, bytes](Turn&) {
+        put(owner, shipments, std::move(*bytes));
+      });
     };
+  });
+}
+
+// The facts go first. A parent would otherwise run or fail on the outcomes of its stopped parts,
+// before its owner knows of the stop.
+void OutcomeCourier::put(const NodeId& owner, const Shipments& shipments, Bytes rows) {
+  facts_.after_telling(owner, [this, owner, shipments, rows = std::move(rows)](bool told) mutable {
+    if (!told) return end(owner, false);
+    calls_.ask(call::PutOutcomes{owner, std::move(rows)},
+               [this, owner, shipments](Turn&, const auto& stored) {
+                 if (stored) erase(*shipments);
+                 end(owner, stored.has_value());
+               });
   });
 }
 
@@ -123,15 +136,14 @@ void OutcomeCourier::erase(const std::vector<Shipment>& delivered) {
 
 void OutcomeCourier::end(const NodeId& owner, bool delivered) {
   Exchange& exchange = exchanges_[owner];
-  exchange.under_way = false;
-  exchange.ended = turn_.mono;
+  exchange.calls.end();
+  exchange.calls.pause_until(turn_.mono);
   if (delivered) {
     exchange.pause = {};
     exchange.news = 0;  // The shipment may have been full.
   } else if (exchange.last_key.is_zero()) {
     const bool had_news = exchange.news != table_.unclaimed_news();
-    exchange.pause = std::clamp(had_news ? Millis{} : 2 * exchange.pause, kShortestCourierPause,
-                                kLongestCourierPause);
+    exchange.pause = kCourierPauses.after(had_news ? Millis{} : exchange.pause);
   }
   next_timer_ = turn_.mono;
 }

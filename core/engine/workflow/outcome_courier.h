@@ -13,7 +13,7 @@
 #include <memory>
 #include <vector>
 
-#include "core/engine/workflow/other_owners.h"
+#include "core/engine/workflow/fact_spreader.h"
 #include "core/job/owner/tables/workflow_table.h"
 
 namespace headrace {
@@ -21,8 +21,9 @@ namespace headrace {
 class OutcomeCourier final {
  public:
   // The arguments must outlive the courier.
-  OutcomeCourier(Turn& turn, job::WorkflowTable& table, OtherOwners& owners)
-      : turn_(turn), table_(table), owners_(owners) {}
+  OutcomeCourier(Turn& turn, job::WorkflowTable& table, FactSpreader& facts, OtherOwners& owners,
+                 const OwnerCalls& calls)
+      : turn_(turn), table_(table), facts_(facts), owners_(owners), calls_(calls) {}
 
   // A `successor` that is not zero gets all unclaimed outcomes, because this node is leaving.
   void end_turn(const NodeId& successor);
@@ -32,11 +33,10 @@ class OutcomeCourier final {
 
  private:
   struct Exchange {
-    bool under_way = false;
+    CallSeries calls{};      // Its due time is the end of the last exchange.
     JobId last_key{};        // The next question begins after this key.
     std::uint64_t news = 0;  // WorkflowTable::unclaimed_news() when the pass over all keys began.
     Millis pause{};          // Zero unless the last pass has delivered nothing.
-    MonoTime ended{};
   };
   struct Shipment {
     JobId key{};
@@ -50,12 +50,15 @@ class OutcomeCourier final {
   void begin(const NodeId& owner, bool takes_all);
   Shipments choose(const std::vector<JobId>& keys) const;
   void send(const NodeId& owner, const Shipments& shipments);
+  void put(const NodeId& owner, const Shipments& shipments, Bytes rows);
   void erase(const std::vector<Shipment>& delivered);
   void end(const NodeId& owner, bool delivered);
 
   Turn& turn_;
   job::WorkflowTable& table_;
+  FactSpreader& facts_;
   OtherOwners& owners_;
+  const OwnerCalls calls_;
   std::map<NodeId, Exchange> exchanges_;
   MonoTime next_timer_ = kNever;
   std::uint64_t seen_news_ = 0;

@@ -7,7 +7,7 @@
 namespace headrace {
 
 void WaitAuditor::end_turn() {
-  if (asking_) return;
+  if (questions_.is_open()) return;
   if (table_.unclaimed_keys().empty() && table_.incomplete_keys().empty() &&
       table_.absent_parents().empty()) {
     suspicions_.clear();
@@ -17,24 +17,22 @@ void WaitAuditor::end_turn() {
   next_round_ = std::min<MonoTime>(next_round_, turn_.mono + kRoundEvery);
   if (turn_.mono < next_round_) return;
   next_round_ = kNever;
-  asking_ = true;
   const auto round = choose_keys();
-  const auto answered = [this, round](const auto& holdings) {
-    round->complete &= holdings.has_value();
-    for (std::size_t i = 0; holdings && i < holdings->size(); ++i) {
-      round->elsewhere[i].has_parent |= (*holdings)[i].has_parent;
-      round->elsewhere[i].parts += (*holdings)[i].parts;
+  const auto answered = [this, round](Turn&, const auto& found) {
+    round->complete &= found.has_value();
+    for (std::size_t i = 0; found && i < found->holdings.size(); ++i) {
+      round->elsewhere[i].has_parent |= found->holdings[i].has_parent;
+      round->elsewhere[i].parts += found->holdings[i].parts;
     }
-    end_call(*round);
+    if (!questions_.is_open()) end_round(*round);
   };
   for (const NodeId& owner : owners_.list()) {
     const auto reach = owners_.reach_of(owner);
     round->complete &= reach != OtherOwners::Reach::kOffline;
-    if (reach != OtherOwners::Reach::kOnline) continue;
-    ++round->unanswered;
-    owners_.find_waits({owner, round->keys}, answered);
+    if (reach == OtherOwners::Reach::kOnline)
+      calls_.ask<call::FindWaits::Found>(questions_, call::FindWaits{owner, round->keys}, answered);
   }
-  end_call(*round);
+  if (!questions_.is_open()) end_round(*round);
 }
 
 // Successive rounds walk through the keys of all three kinds.
@@ -68,9 +66,7 @@ std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
   return round;
 }
 
-void WaitAuditor::end_call(Round& round) {
-  if (--round.unanswered > 0) return;
-  asking_ = false;
+void WaitAuditor::end_round(const Round& round) {
   next_round_ = turn_.mono + kRoundEvery;
   for (std::size_t i = 0; i < round.keys.size(); ++i) {
     const auto* entry = table_.find(round.keys[i]);

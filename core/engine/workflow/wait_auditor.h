@@ -27,8 +27,8 @@ class WaitAuditor final {
   static constexpr Millis kDeniedFor = std::chrono::minutes{10};
 
   // The arguments must outlive the auditor.
-  WaitAuditor(Turn& turn, job::WorkflowTable& table, OtherOwners& owners)
-      : turn_(turn), table_(table), owners_(owners) {}
+  WaitAuditor(Turn& turn, job::WorkflowTable& table, OtherOwners& owners, const OwnerCalls& calls)
+      : turn_(turn), table_(table), owners_(owners), calls_(calls) {}
 
   void end_turn();
   MonoTime next_timer() const { return next_round_; }
@@ -39,7 +39,6 @@ class WaitAuditor final {
     std::vector<JobId> keys{};
     std::vector<std::uint64_t> versions{};
     std::vector<call::FindWaits::Holding> elsewhere{};  // Summed over the owners.
-    std::size_t unanswered = 1;
     bool complete = true;
   };
   struct Suspicion {
@@ -49,14 +48,15 @@ class WaitAuditor final {
   };
 
   std::shared_ptr<Round> choose_keys();
-  void end_call(Round& round);
+  void end_round(const Round& round);
   void judge(const JobId& key, const call::FindWaits::Holding& elsewhere);
 
   Turn& turn_;
   job::WorkflowTable& table_;
   OtherOwners& owners_;
+  const OwnerCalls calls_;
   MonoTime next_round_ = kNever;
-  bool asking_ = false;
+  CallSeries questions_;
   JobId last_key_{};
   std::map<JobId, Suspicion> suspicions_;
   std::uint64_t erased_outcomes_ = 0;

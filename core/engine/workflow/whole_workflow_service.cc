@@ -21,9 +21,7 @@ std::string name_of_owner(const CallRouter& router, const NodeId& id) {
 MonoTime WholeWorkflowService::next_timer() const {
   MonoTime next = kNever;
   for (const Confirmation& one : confirmations_) next = std::min(next, one.until);
-  for (const auto& [number, one] : retries_) {
-    if (one.unanswered == 0) next = std::min(next, one.resume_at);
-  }
+  for (const auto& [number, one] : retries_) next = std::min(next, one.calls.due());
   return next;
 }
 
@@ -97,13 +95,13 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
                                     });
     };
     Retry& retry =
-        retries_
-            .try_emplace(number, Retry{{node_.config.id, number, until, is_new}, {}, 1, turn_.mono})
-            .first->second;
+        retries_.try_emplace(number, Retry{{node_.config.id, number, until, is_new}}).first->second;
     retry.callers.emplace_back(done);
     if (retry.callers.size() > 1) continue;
+    retry.calls.pause_until(turn_.mono);
+    retry.calls.begin();
     parts_.owner->fetcher().fetch(turn_, number, [this, &retry](Turn&, const auto& parent) {
-      --retry.unanswered;
+      retry.calls.end();
       if (parent && (*parent)->is_root()) retry.root = (*parent)->root();
       if (parent && !(*parent)->extended->retried_as) check_other_owners(retry, **parent);
     });
@@ -127,21 +125,13 @@ void WholeWorkflowService::check_other_owners(Retry& retry, const job::Job& pare
   if (!queue.cluster || parent.extras->unique.empty()) return;
   const NodeId home = where.successor(where.home(queue.name).node);
   if (!where.knows_adds(home)) return;
-  ++retry.unanswered;
-  router_.ask_own(
-      call::FindAdds{home,
-                     {{.key = job::UniqueKeys::name_of(parent.topic, parent.extras->unique)}}},
-      [&retry, refuse, id = parent.id](const Answer& answer) {
-        --retry.unanswered;
-        call::FindAdds::Found found;
-        if (!call::from_bytes(std::get<Bytes>(answer), found) || found.matches.empty()) return;
-        if (const JobId holder = found.matches.front().key_holder.value_or(id); holder != id)
-          refuse(Code::kInvalid, "job " + holder.hex() + " now holds its unique key");
-      },
-      [&retry, refuse](const Error& why) {
-        --retry.unanswered;
-        refuse(Code::kUnreachable, why.message);
-      });
+  const auto key = job::UniqueKeys::name_of(parent.topic, parent.extras->unique);
+  const auto answered = [refuse, id = parent.id](Turn&, const auto& found) {
+    if (!found) return refuse(Code::kUnreachable, found.error().message);
+    if (const JobId holder = found->matches.front().key_holder.value_or(id); holder != id)
+      refuse(Code::kInvalid, "job " + holder.hex() + " now holds its unique key");
+  };
+  calls_.ask<call::FindAdds::Found>(retry.calls, call::FindAdds{home, {{.key = key}}}, answered);
 }
 
 void WholeWorkflowService::serve(Ticket ticket, call::RetryStep& call) {
@@ -159,20 +149,16 @@ void WholeWorkflowService::resume_retries() {
 
 // Returns true when the retry is over.
 bool WholeWorkflowService::resume(Retry& retry) {
-  if (retry.unanswered > 0 || turn_.mono < retry.resume_at) return false;
+  if (turn_.mono < retry.calls.due()) return false;
   auto requests = retry.steps.next(turn_.mono);
   if (const auto& result = retry.steps.result()) {
     for (const auto& done : retry.callers) done(*result);
     return true;
   }
-  retry.unanswered = requests.size();
-  retry.resume_at = turn_.mono + (requests.empty() ? call::WorkflowRetry::kPause : Millis{});
+  retry.calls.pause_until(turn_.mono + (requests.empty() ? call::WorkflowRetry::kPause : Millis{}));
   for (auto& request : requests) {
-    const auto use = [&retry, pass_on = std::move(request.use)](const Result<Answer>& answer) {
-      --retry.unanswered;
-      pass_on(answer);
-    };
-    router_.ask_own(std::move(request.call), use, [use](const Error& why) { use(fail(why)); });
+    calls_.ask(retry.calls, std::move(request.call),
+               [use = std::move(request.use)](Turn&, const auto& answer) { use(answer); });
   }
   return false;
 }
@@ -184,7 +170,7 @@ struct WholeWorkflowService::Count {
   call::CountWorkflow::Selection jobs{};
   call::CountWorkflow::Reply sum{std::vector<std::uint64_t>(kCountedStates)};
   std::set<NodeId> asked{};
-  std::size_t unanswered = 1;
+  CallSeries calls{};
 };
 
 void WholeWorkflowService::serve(Ticket ticket, call::CountWorkflow& call) {
@@ -207,33 +193,36 @@ void WholeWorkflowService::serve(Ticket ticket, call::CountWorkflow& call) {
   parts_.owner->fetcher().fetch(turn_, call.number, use);
 }
 
-// Takes one answer into account, which has named `owners`.
+// Asks those of `owners` that have not been asked, and answers once no call is open.
 void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
                                     const std::vector<NodeId>& owners) {
   for (const NodeId& owner : owners) {
     if (!count->asked.insert(owner).second) continue;
-    const auto failed = [this, count, owner](const Error&) {
-      if (!owners_.has_left(owner)) {
-        count->sum.owners.push_back(owner);
-        count->sum.names.push_back(name_of_owner(router_, owner));
+    const auto counted = [this, count, owner](Turn&,
+                                              const Result<call::CountWorkflow::Reply>& reply) {
+      auto& sum = count->sum;
+      if (!reply && !owners_.has_left(owner)) {
+        sum.owners.push_back(owner);
+        sum.names.push_back(name_of_owner(router_, owner));
       }
-      count_at(count, owners_.list());
+      // A silent owner cannot say where it has sent jobs, so any owner may have them.
+      if (!reply) return count_at(count, owners_.list());
+      for (std::size_t i = 0; i < reply->counts.size(); ++i) sum.counts[i] += reply->counts[i];
+      if (sum.failing.empty()) sum.failing = reply->failing;
+      count_at(count, reply->owners);
     };
-    const auto counted = [this, count, failed](const Answer& answer) {
-      call::CountWorkflow::Reply reply;
-      if (!call::from_bytes(std::get<Bytes>(answer), reply)) return failed({});
-      for (std::size_t i = 0; i < reply.counts.size(); ++i) count->sum.counts[i] += reply.counts[i];
-      if (count->sum.failing.empty()) count->sum.failing = reply.failing;
-      count_at(count, reply.owners);
-    };
-    ++count->unanswered;
     if (owner == node_.config.id || owners_.reach_of(owner) == OtherOwners::Reach::kOnline) {
-      router_.ask_own(call::CountWorkflow{owner, 0, count->jobs}, counted, failed);
+      calls_.ask<call::CountWorkflow::Reply>(count->calls,
+                                             call::CountWorkflow{owner, 0, count->jobs}, counted);
     } else {
-      turn_.when({}, [failed](Turn&) { failed({}); });
+      count->calls.begin();
+      turn_.when({}, [count, counted](Turn& later) {
+        count->calls.end();
+        counted(later, fail(Code::kUnreachable, "the owner is offline"));
+      });
     }
   }
-  if (--count->unanswered == 0) router_.close_call(count->ticket, call::to_bytes(count->sum));
+  if (!count->calls.is_open()) router_.close_call(count->ticket, call::to_bytes(count->sum));
 }
 
 void WholeWorkflowService::count_here(Ticket ticket, const call::CountWorkflow::Selection& jobs) {

@@ -32,8 +32,7 @@ class WholeWorkflowService final : public Service {
   struct Retry {
     call::WorkflowRetry steps;
     std::vector<std::function<void(const Result<std::uint64_t>& run)>> callers{};
-    std::size_t unanswered = 0;
-    MonoTime resume_at{};
+    CallSeries calls{};
     std::optional<JobId> root{};  // Set if the parent is a root.
   };
   struct Count;

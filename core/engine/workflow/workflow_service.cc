@@ -15,9 +15,9 @@ constexpr Millis kMayMissFactsAfter{2'000};
 
 void WorkflowService::open() {
   OtherOwners& owners = *this;
-  courier_.emplace(turn_, table(), owners);
-  auditor_.emplace(turn_, table(), owners);
-  spreader_.emplace(turn_, table().facts(), owners);
+  spreader_.emplace(turn_, table().facts(), owners, calls_);
+  courier_.emplace(turn_, table(), *spreader_, owners, calls_);
+  auditor_.emplace(turn_, table(), owners, calls_);
   const auto has_old_owners = [this] {
     const PlacementTable& where = parts_.job_transfer->where();
     return !table().facts().conditions.stores_facts ||
@@ -166,7 +166,7 @@ Result<void> WorkflowService::check_outcomes(const call::PutOutcomes::Rows& rows
   return may_store_workflows();
 }
 
-// --- Calls to other owners.
+// --- The other owners.
 
 OtherOwners::Reach WorkflowService::reach_of(const NodeId& owner) const {
   if (!parts_.job_transfer->where().is_there(owner)) return Reach::kOffline;
@@ -186,38 +186,6 @@ bool WorkflowService::has_left(const NodeId& owner) const {
   const OwnerRole& role = node_.owners.role(owner);
   return owner.is_zero() || settings_.is_retired(owner) ||
          (!node_.is_live(owner) && !role.uses.is_zero() && role.handed_over);
-}
-
-void WorkflowService::exchange_facts(call::ExchangeFacts call, Exchanged then) {
-  const auto answered = [then, count = call.facts.size()](const Answer& answer) {
-    call::ExchangeFacts::Reply reply;
-    const bool good =
-        call::from_bytes(std::get<Bytes>(answer), reply) && reply.progress.size() == count;
-    then(good ? std::optional(std::move(reply)) : std::nullopt);
-  };
-  router_.ask_own(std::move(call), answered, [then = std::move(then)](const Error&) { then({}); });
-}
-
-void WorkflowService::find_waits(call::FindWaits call, Found then) {
-  const auto answered = [then, count = call.keys.size()](const Answer& answer) {
-    call::FindWaits::Found found;
-    if (call::from_bytes(std::get<Bytes>(answer), found) && found.holdings.size() == count)
-      return then(std::move(found.holdings));
-    then(fail(Code::kProtocol, "the answer is malformed"));
-  };
-  router_.ask_own(std::move(call), answered,
-                  [then = std::move(then)](const Error& why) { then(fail(why)); });
-}
-
-void WorkflowService::put_outcomes(call::PutOutcomes call, Stored then) {
-  const NodeId owner = call.at;
-  spreader_->after_telling(
-      owner, [this, call = std::move(call), then = std::move(then)](bool told) mutable {
-        if (!told) return then(false);
-        router_.ask_own(
-            std::move(call), [then](const Answer&) { then(true); },
-            [then](const Error&) { then(false); });
-      });
 }
 
 }  // namespace headrace

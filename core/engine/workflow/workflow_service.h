@@ -33,11 +33,8 @@ class WorkflowService final : public Service, public OtherOwners {
  private:
   std::vector<NodeId> list() const override { return parts_.job_transfer->where().other_owners(); }
   Reach reach_of(const NodeId& owner) const override;
-  void find_waits(call::FindWaits call, Found then) override;
-  void put_outcomes(call::PutOutcomes call, Stored then) override;
   Reach reach_for_facts(const NodeId& owner) const override;
   bool has_left(const NodeId& owner) const override;
-  void exchange_facts(call::ExchangeFacts call, Exchanged then) override;
   void hold_workflows();
 
   bool may_exchange() const;
