@@ -21,6 +21,7 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
   const auto at = adds_.upper_bound(cursor_);
   Add& add = at->second;
   if (calls_in_flight_ + add.calls > limits::kClientCalls) return {};  // A node refuses more.
+  // An add that is larger than the window must still be sent, so the first add always passes.
   if (calls_in_flight_ > 0 && bytes_in_flight_ + add.bytes > window_) return {};
   if (at->first > highest_sent_) {
     // The receiver stores a new add at once, so it would overtake the adds that are looked up.
@@ -40,6 +41,7 @@ void AddOrder::prepare(const Next& next, Any& call, std::uint64_t caller) {
   *follows_of(call) = next.follows;
   Add& add = adds_.at(next.number);
   AddLabel& label = *label_of(call);
+  // A repeat must keep its position, or the owner could not tell it from a later add.
   if (label.caller == 0) {
     label.caller = caller;
     label.position = std::exchange(next_position_, next_position_ + add.calls);
@@ -52,6 +54,7 @@ void AddOrder::answered(MonoTime now, std::uint64_t number) {
   const auto at = adds_.find(number);
   if (at == adds_.end()) return;
   if (window_ != kNoWindow) window_ = std::min(window_ + at->second.bytes, kWindowBytes);
+  // The answers to later adds must not postpone the repeat of a lost oldest add.
   if (at == adds_.begin()) keep_waiting(now);
   give_up(number);
 }
@@ -81,6 +84,7 @@ bool AddGate::passes(const Bytes& source, std::uint64_t number, std::uint64_t fo
   if (at == recent_.end()) {
     const auto old = older_.find(source);
     const std::uint64_t passed = old == older_.end() ? 0 : old->second;
+    // Clearing the only table would make every active caller repeat its adds.
     if (recent_.size() >= kCallers) older_ = std::exchange(recent_, {});
     at = recent_.emplace(source, passed).first;
   }

@@ -21,6 +21,8 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
     }
     for (job::Job& job : transfer.jobs) {
       const auto here = reader.standing(job.number).value_or(nullptr);
+      // Only a job that still waits is frozen again. Without that, it could run here and at the
+      // target.
       if (!here || is_terminal(here->state) || here->dispatch) continue;
       static_cast<job::Standing&>(job) = *here;
       job.payload_bytes = job.payload.size();
@@ -38,12 +40,15 @@ void JobTransfer::end_turn(Turn& turn) {
     sweeper_.end_turn(turn);
     sweep_at_ = sweeper_.next_timer(turn);
   }
+  // A route may be outdated until the next plan.
   if (plan_at_ <= turn.mono || mover_.is_reading()) return;
+  // A steady flow of jobs would otherwise keep the history from ever leaving.
   if (leaving_ && mover_is_next_ && may_advance_mover()) {
     mover_is_next_ = false;
     send_at_ = mover_.advance(turn);
     if (mover_.is_reading()) return;
   }
+  // The queues take turns, so that a long queue cannot hold up the others.
   auto at = routes_.upper_bound(served_);
   for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
     if (at == routes_.end()) at = routes_.begin();
@@ -57,10 +62,12 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
   if (!route.open || under_way_.contains(route.aim.to)) return;
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
   const bool has_waiting = route.queue->length() > 0;
+  // Held jobs go first, because the later jobs of their keys wait for them at the target.
   if (auto ended = holds_.ended_runs(*route.queue, route.aim.to); !ended.empty()) {
     if (!has_waiting || keeps_order(turn, route)) send_held_jobs(turn, queue, std::move(ended));
     return;
   }
+  // A running job may have to run again, and the later jobs of its key would have left by then.
   if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
   if (has_waiting && !keeps_order(turn, route)) return;
   if (route.aim.purpose == Purpose::kMove) {
@@ -176,9 +183,11 @@ void JobTransfer::finish_move(Turn& turn, const std::string& queue, Route& route
 
 void JobTransfer::packed(Turn& turn, Route& route, job::TransferSelection packing) {
   if (!route.open || holds_workflows_back(turn, route, packing)) return;
+  // A held job must go ahead of its key, which only send_held_jobs() arranges.
   std::erase_if(packing.jobs, [&](const job::PackedJob& one) {
     return holds_.is_held(served_, route.aim.to, one.job->number);
   });
+  // A refusal goes back to this point, so that the refused jobs are the next to leave.
   if (!packing.jobs.empty()) route.before_transfer = route.order;
   route.order.packed(packing);
   const bool ahead = is_standing(route.aim) && awaited_by_set().has_value();
@@ -196,6 +205,7 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
   label.ahead = ahead;
   const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
+    // A later stop must be confirmed by every owner that may have got a job of its workflow.
     parts_.owner.workflows().facts().mark_transfer(turn, *one.job, route.aim.to);
     if (parts_.owner.exporter().lacks_key(turn, *one.job, first_late))
       label.keyless.push_back(one.job->number);
@@ -282,6 +292,7 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
     return parts_.owner.exporter().on_accepted(turn, jobs, to, heeds_keys);
   }
   parts_.owner.exporter().on_refused(turn, jobs);
+  // The batch that is being read lacks the refused jobs, and would overtake them.
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
   if (rewound || jobs.empty()) return;
   for (auto& [queue, route] : routes_) {  // Any route may cover these jobs by now.
@@ -304,6 +315,7 @@ void JobTransfer::settle_unanswered(Turn& turn) {
                     std::to_string(count) +
                     " transferred jobs: they stay on this node, and may run twice");
     }
+    // A retired node has recorded its last accepted batch. Keeping those jobs would run them twice.
     const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
     settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));
     stream.drop(turn);

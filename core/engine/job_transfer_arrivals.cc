@@ -26,6 +26,7 @@ void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
   if (!transfer) return parts_.relay.take_rows(turn, from, rows);
   arrivals_[from] = {std::move(rows), ++last_arrival_};
   const auto screened = [this, from, number = last_arrival_](Turn& later, job::TransferBatch rest) {
+    // The sender may have replaced the batch during the lookups.
     if (const auto at = arrivals_.find(from); at != arrivals_.end() && at->second.number == number)
       deliver(later, from, arrivals_.extract(at).mapped().rows, std::move(rest));
   };
@@ -34,6 +35,7 @@ void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
 
 void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows,
                           job::TransferBatch transfer) {
+  // A node retires only after its last batch is settled, so this batch is an outdated copy.
   if (parts_.settings.has_retired_itself(from)) return;
   offered_ = std::move(transfer);
   parts_.relay.take_rows(turn, from, rows);

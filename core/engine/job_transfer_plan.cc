@@ -51,6 +51,7 @@ void JobTransfer::plan(Turn& turn) {
   inquiries_.advance(turn, may_write);
   if (turn.mono < plan_at_ && !must_await_leases(turn)) return;
   if (!conditions.held) settle_unanswered(turn);
+  // A stream that is damaged or whose target has retired reports nothing, so it must be looked at.
   plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
   // If the record cannot be written, other nodes learn of a full disk from refused batches.
   if (may_write && where().is_full(self_) == conditions.room)
@@ -118,6 +119,7 @@ Home JobTransfer::mend_home(Turn& turn, const job::QueueSpec& queue) {
   Home home = where().home(queue.name);
   const auto& conditions = parts_.relay.conditions();
   if (!conditions.view || conditions.held || where().successor(home.node) != self_) return home;
+  // After a forced move, the jobs of the old home may still be running until their leases end.
   if (home.waits) {
     Until& leases = leases_[queue.name];
     if (leases.version != home.version)
@@ -147,6 +149,7 @@ Home JobTransfer::mend_home(Turn& turn, const job::QueueSpec& queue) {
     bequeathed_.erase(queue.name);
   }
   if (const job::Queue& here = parts_.owner.queue(queue); mended.untouched && here.running > 0) {
+    // A run that waits for a job at another node would keep the move from ever beginning.
     mended.gathers = parts_.owner.exporter().awaits_absent_job(here);
     plan_at_ = std::min(plan_at_, turn.mono + kLookAtWaits);
   }

@@ -12,6 +12,7 @@ void JobTransfer::keep_jobs_at(const OwedWorkRecord::Situation& situation) {
   standing_ = {.owner = owner, .is_new = owner != where().last_heir(self_)};
   for (auto& [queue, route] : routes_) route.caught_up = false;  // A route to a home may be old.
   for (const StayingIds& ids : where().staying_ids())
+    // This empty record says that a restart has interrupted the transfer of the IDs.
     standing_.is_new |= ids.holder == self_ && ids.at == owner && ids.hashes.empty();
   reconsider();
 }

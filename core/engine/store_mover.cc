@@ -44,6 +44,7 @@ std::string StoreMover::what_precedes_adds(const Now& now) {
 MonoTime StoreMover::advance(Turn& turn) {
   if (target_.node.is_zero()) return kNever;
   if (turn.mono < look_at_) return look_at_;
+  // New adds wait for the keys and the events, so these leave before the long history.
   if (has_keys(turn)) {
     const auto& [queue, keys] = *keys_.begin();
     const job::TransferLabel label{self_, Purpose::kBequest, queue, 0, keys};
@@ -62,6 +63,7 @@ MonoTime StoreMover::advance(Turn& turn) {
 bool StoreMover::pack_events(Turn& turn) {
   reading_ = relay_.pack_events(turn, [this, target = target_](Turn& later, Bytes events) {
     reading_ = false;
+    // The events were chosen for an earlier target.
     if (target != target_) return;
     if (events.empty()) return void(look_at_ = later.mono + kLookForMoreEvery);
     events_ = std::move(events);
@@ -115,6 +117,7 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel&
   } else if (label.purpose == Purpose::kFinished) {
     history_.settled(turn, to, !refusal);
   } else if (refusal) {
+    // The pass has moved beyond the refused keys.
     restart_keys();
   } else {
     if (to == target_.node && !target_.copies_keys) owner_.exporter().forget_keys(turn, label.keys);

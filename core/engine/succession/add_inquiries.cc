@@ -36,6 +36,7 @@ void AddInquiries::on_keys_handed_over(Turn& turn, const NodeId& successor) {
     return;
   }
   Source& source = sources_[successor];
+  // The running duty covers more, and must not be cut short.
   if (source.asked_until != MonoTime::min() && !source.has_own_jobs) return;
   source.asked_until = turn.mono;
   source.keyless_at = MonoTime::min();
@@ -77,6 +78,7 @@ job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool abou
         about_ids ? jobs[i].id : std::nullopt,
         extras.unique.empty() ? "" : job::UniqueKeys::name_of(jobs[i].topic, extras.unique),
         extras.unique_until == UniqueUntil::kStarted};
+    // The parts of a workflow share the fate of their root, so only the root is asked about.
     if (jobs[i].step->distance > 0 || (!question.id && question.key.empty())) continue;
     auto items = questions_about(question);
     for (auto& [owner, item] : items) {
@@ -151,6 +153,7 @@ void AddInquiries::prolong(const Now& now, const NodeId& owner) {
   const MonoTime until = source.asked_until = now.mono + std::chrono::minutes{1};
   const auto then = [this, owner, until](Turn& later, const auto& found) {
     const auto asked = sources_.find(owner);
+    // More keys may have left since the question, so an outdated answer must not end the duty.
     if (asked == sources_.end() || asked->second.asked_until != until) return;
     if (!found) {
       asked->second.asked_until = later.mono + kReviewInquiriesEvery;
@@ -180,6 +183,7 @@ void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
   if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
     warn_of_duplicates(turn, where_.name_of(owner), "has been silent for 20 s");
   }
+  // The adds would otherwise fail at their timeout, for an answer that may never come.
   if (!is_able || is_overdue) {
     for (const Item& item : std::exchange(source.sent, {})) close_question(turn, *item.inquiry);
     for (const Item& item : std::exchange(source.waiting, {})) close_question(turn, *item.inquiry);

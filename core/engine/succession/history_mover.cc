@@ -26,6 +26,7 @@ job::JobExporter::Finished HistoryMover::count(const Now& now) {
 std::uint64_t HistoryMover::left(const Now& now) {
   if (move_->target.scope == Scope::kNothing) return 0;
   const auto jobs = count(now);
+  // A job that has finished behind the pass would be lost if the move ended now.
   const bool passed = move_->pass_from >= move_->pass_end &&
                       move_->pass_end == owner_.next_number() &&
                       move_->finished_before_pass == jobs.so_far;
@@ -76,6 +77,7 @@ void HistoryMover::pack(Turn& turn, const Packed& packed) {
   }
   const auto read = [this, move = move_, packed](Turn& later,
                                                  Result<job::TransferSelection> packing) {
+    // The batch was packed for an earlier target.
     if (move != move_) return packed(later, job::TransferSelection{});
     if (!packing) return packed(later, std::move(packing));
     const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
@@ -113,6 +115,7 @@ void HistoryMover::restore(const NodeId& to, const std::vector<job::Job>& sent,
 void HistoryMover::settled(Turn& turn, const NodeId& to, bool is_accepted) {
   if (const auto sent = in_flight_.extract(to))
     owner_.exporter().settle_finished(turn, sent.mapped(), is_accepted ? to : NodeId{});
+  // The pass has moved beyond the refused jobs, and would leave them behind.
   is_accepted ? void(++steps_) : void(move_->pass_from = 0);
 }
 

@@ -62,6 +62,7 @@ Result<bool> OrderWaits::extend_wait(const Now& now, const NodeId& to,
   OrderWait wait = where_.find_wait(self_, to).value_or(
       OrderWait{.at = self_, .owner = to, .only_listed = true});
   wait.only_listed |= std::exchange(wait.stage, Stage::kSending) == Stage::kListedQueues;
+  // The next jobs may belong to any group, so the release of single groups no longer holds.
   wait.groups.clear();
   wait.moved_to = {};
   for (const std::string& queue : queues) {
@@ -178,6 +179,8 @@ void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
     if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
     return;
   }
+  // The other owner may end the wait once it leaves kSending, so no further batch may be due by
+  // then.
   const auto prepared = prepared_at_.find(wait.owner);
   const bool sends_soon =
       prepared != prepared_at_.end() &&
@@ -297,12 +300,15 @@ void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
     const job::Queue& queue = owner_.queue(spec);
     auto groups = open_groups(wait, queue, below, holders);
     if (groups && groups->empty()) continue;
+    // The awaited job may be one of those that this wait holds back, which would be a deadlock.
     if (owner_.exporter().awaits_absent_job(queue)) {
       if (!std::exchange(watch.has_warned, true))
         warn_of_overtaking(turn, "a job of queue " + name + " waits for a job at another node");
       continue;
     }
     rest.queues.push_back(name);
+    // A queue without a list waits as a whole, which is safe. A shortened list would release too
+    // much.
     if (!groups || groups->size() > room) continue;
     room -= groups->size();
     OrderWait::Hashes failing;

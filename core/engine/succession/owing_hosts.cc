@@ -28,6 +28,7 @@ MonoTime OwingHosts::plan(Turn& turn) {
     for (const NodeId& owner : work.asked_owners) asked.insert(owner);
     const bool owes = work.state == OwedWork::State::kOwed;
     awaited.undeclared.erase(work.host);
+    // A host that has come back can deliver, so the set keeps the order for it again.
     if (!owes || where_.is_there(work.host)) awaited.given_up.erase(work.host);
     if (owes && !awaited.given_up.contains(work.host))
       hosts_.push_back({work.host, true, std::move(work.queues)});
@@ -64,6 +65,7 @@ void OwingHosts::give_up(Turn& turn, const NodeId& host) {
 void OwingHosts::store(Turn& turn, meta::AwaitedHosts hosts) {
   if (hosts == stored_) return;
   stored_ = std::move(hosts);
+  // After a failover, the set would otherwise wait again for a host that it has given up.
   meta::set_awaited_hosts(turn.batch(Level::kDisk), stored_);
 }
 

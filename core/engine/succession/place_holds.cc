@@ -44,6 +44,8 @@ void PlaceHolds::review(Own& own, const NodeId& heir) {
   const auto running = owner_.exporter().running_jobs(queue);
   for (Hold::Run& run : hold.runs) {
     const auto at = std::ranges::lower_bound(running, run.job, {}, &job::RunningJob::number);
+    // A run that waits for another job lends its slot, and that job may need the slot at the other
+    // owner.
     run.lends = at != running.end() && at->number == run.job && at->lends;
   }
   write(own, std::move(hold));
@@ -61,6 +63,7 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
   const auto held = hold.runs.size();
   for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {
     if (find_run(hold, run.number) != nullptr) continue;
+    // Such a run takes no place, and has no unique key that the other owner would ask about.
     if (!run.limited && (run.key_hash == 0 || queue.spec.cluster || !where_.knows_adds(at)))
       continue;
     hold.runs.insert(std::ranges::lower_bound(hold.runs, run.number, {}, &Hold::Run::job),
@@ -75,6 +78,7 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
     own.records = settings_.table().top();
     own.shared = false;
   }
+  // A later job could start at the other owner if the job arrived before the record.
   own.shared = own.shared || settings_.share_with(now.mono, at, own.records);
   return own.shared;
 }
@@ -96,6 +100,7 @@ std::vector<std::uint64_t> PlaceHolds::ended_runs(const job::Queue& queue, const
   }
   std::vector<std::uint64_t> ended;
   for (const Hold::Run& run : own->second.hold.runs) {
+    // A job that follows now would start there while another job of its group still runs here.
     if (!running.contains(run.job) && !(run.grouped && busy_groups.contains(run.group)))
       ended.push_back(run.job);
   }

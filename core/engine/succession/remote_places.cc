@@ -20,6 +20,8 @@ void warn_of_duplicates(Turn& turn, const std::string& node, const char* why) {
 // A record that cannot be removed now is removed by a later plan.
 MonoTime RemotePlaces::plan(Turn& turn, const std::vector<OrderWait>& waits, bool may_write) {
   next_ = kNever;
+  // absence_of() takes over the nodes that are still away, so a node that has returned starts
+  // afresh.
   absent_before_ = std::exchange(absent_, {});
   keys_.clear();
   ids_ = where_.staying_ids();
@@ -49,6 +51,8 @@ MonoTime RemotePlaces::plan(Turn& turn, const std::vector<OrderWait>& waits, boo
       static_cast<void>(where_.set_hold({hold.holder, hold.at, hold.queue}));
   }
   for (const auto& [name, queue] : owner_.queues().all())
+    // Each queue is set, even without any record, so that the places of an ended record become
+    // free.
     owner_.exporter().set_places_elsewhere(queue, taken_[name]);
   taken_.clear();
   return next_;
@@ -100,6 +104,7 @@ bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
     if (places == nullptr) continue;
     holds = true;
     const auto groups = std::ranges::find(wait.groups, name, &OrderWait::Groups::queue);
+    // Without a list, any group may have an earlier job there.
     places->all_groups |= groups == wait.groups.end();
     if (groups == wait.groups.end()) continue;
     places->full_groups.insert(groups->hashes.begin(), groups->hashes.end());

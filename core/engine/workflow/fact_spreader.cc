@@ -15,6 +15,7 @@ constexpr std::size_t kFactsAtOnce = call::ExchangeFacts::kMostFacts;
 call::ExchangeFacts::Reply FactSpreader::answer(const call::ExchangeFacts& call) {
   call::ExchangeFacts::Reply reply;
   for (const FactKey& key : call.obsolete) {
+    // Deleting a fact before it is applied here would let its jobs run.
     if (const auto* entry = facts_.find(key); entry != nullptr && entry->is_applied) erase(key);
   }
   for (const WorkflowFact& fact : call.facts) {
@@ -38,6 +39,7 @@ void FactSpreader::on_member(const NodeId& member, bool asks) {
 void FactSpreader::set_successor(const NodeId& successor) {
   const Recipient* next = successor.is_zero() ? nullptr : &recipients_[successor];
   if (std::exchange(successor_, next) == next || next == nullptr) return;
+  // Even the facts of other origins go to the successor, which gets the jobs that they cover.
   for (const auto& [key, entry] : facts_.all()) {
     facts_.spread(key);
     if (!spreads_.contains(key) || spreads_.at(key).serial > next->told)
@@ -71,6 +73,7 @@ void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Repl
   };
   const NodeId& self = facts_.conditions.self;
   const auto spread = spreads_.find(key);
+  // Until the spreading begins, nobody knows which other owners must confirm.
   if (!entry->is_applied || spread == spreads_.end()) add(reply.busy, self);
   if (spread == spreads_.end()) return;
   for (const auto* why : {&entry->refused_kill, &spread->second.refused_kill}) {
@@ -78,6 +81,7 @@ void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Repl
   }
   std::set<NodeId> needed = spread->second.partners;
   for (const NodeId& owner : facts_.partners(key.root, entry->fact.since)) needed.insert(owner);
+  // The origin may have covered jobs, although it has exchanged none with this owner.
   needed.insert(entry->fact.origin);
   needed.erase(self);
   const auto is_mute = [this](const NodeId& owner) {
@@ -207,10 +211,13 @@ void FactSpreader::on_reply(Recipient& recipient, const std::vector<std::uint64_
   for (const WorkflowFact& fact : reply.listed) facts_.receive(turn_, fact);
   for (std::size_t i = 0; i < serials.size(); ++i) {
     const FactProgress& progress = reply.progress[i];
+    // The owner is making progress, and a caller may be waiting for the rest.
     if (progress.is_applied || serials[i] > recipient.told) recipient.pause = {};
     recipient.told = std::max(recipient.told, serials[i]);
     const auto key = by_serial_.find(serials[i]);
+    // The fact may have been deleted during the call.
     if (key == by_serial_.end()) continue;
+    // While this owner leaves, only the copy at its successor is sure to stay with the jobs.
     if (successor_ == nullptr || successor_ == &recipient) facts_.unshared().erase(key->second);
     Spread& spread = spreads_.at(key->second);
     spread.partners.insert(progress.partners.begin(), progress.partners.end());
@@ -231,9 +238,11 @@ void FactSpreader::review() {
     if (age >= timers::kFactAdoptedAfter) facts_.spread(reviewed_);
     call::ConfirmStops::Reply open;
     find_unconfirmed(reviewed_, open);
+    // An owner that has not confirmed could still bring a covered job, which would then run.
     if (!open.busy.empty() || !open.offline.empty() || open.has_old_owners) continue;
     for (auto& [owner, recipient] : recipients_) recipient.obsolete.push_back(reviewed_);
     erase(reviewed_);
+    // At the slow pace, facts could be declared faster than they are deleted.
     review_at_ = turn_.mono + timers::kFactPauses.first;
   }
   if (at == facts_.all().end()) reviewed_ = {};

@@ -29,6 +29,7 @@ void OutcomeCourier::end_turn(const NodeId& successor) {
   const bool has_news = seen_news_ != table_.unclaimed_news();
   seen_news_ = table_.unclaimed_news();
   if (!has_news && turn_.mono < next_timer_ && next_timer_ != kNever) return;
+  // No event says that an owner has become able to take outcomes.
   next_timer_ = turn_.mono + kLookForOwners;
   for (const NodeId& owner : owners_.list()) {
     const Exchange& exchange = exchanges_[owner];
@@ -52,6 +53,7 @@ bool OutcomeCourier::is_idle() const {
 
 void OutcomeCourier::begin(const NodeId& owner, bool takes_all) {
   Exchange& exchange = exchanges_[owner];
+  // An outcome that arrives during a pass may lie behind `last_key`, and needs another pass.
   if (exchange.last_key.is_zero()) exchange.news = table_.unclaimed_news();
   const auto& unclaimed = table_.unclaimed_keys();
   std::vector<JobId> keys;
@@ -76,6 +78,7 @@ OutcomeCourier::Shipments OutcomeCourier::choose(const std::vector<JobId>& keys)
   auto shipments = std::make_shared<std::vector<Shipment>>();
   auto room = limits::kPartsInPage;
   for (const JobId& key : keys) {
+    // The parent may have arrived here while the other owner was asked.
     if (room == 0 || !table_.unclaimed_keys().contains(key)) continue;
     const auto& entry = *table_.find(key);
     Shipment& one =
@@ -96,6 +99,7 @@ void OutcomeCourier::send(const NodeId& owner, const Shipments& shipments) {
     for (Shipment& one : *shipments) {
       auto& outcomes = rows.by_key.emplace_back(KeyOutcomes{one.key}).outcomes;
       if (covered) covered = reader.read(one.key, one.indexes, outcomes);
+      // An outcome that did not fit into the page must not be erased as delivered.
       one.indexes.resize(covered.value_or(0));
     }
     const auto bytes = std::make_shared<Bytes>(call::to_bytes(std::move(rows)));

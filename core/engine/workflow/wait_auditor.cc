@@ -28,6 +28,7 @@ void WaitAuditor::end_turn() {
   };
   for (const NodeId& owner : owners_.list()) {
     const auto reach = owners_.reach_of(owner);
+    // An offline owner may have the parts. An old owner cannot, so the round counts without it.
     round->complete &= reach != OtherOwners::Reach::kOffline;
     if (reach == OtherOwners::Reach::kOnline)
       calls_.ask<call::FindWaits::Found>(questions_, call::FindWaits{owner, round->keys}, answered);
@@ -70,6 +71,8 @@ void WaitAuditor::end_round(const Round& round) {
   next_round_ = turn_.mono + kRoundEvery;
   for (std::size_t i = 0; i < round.keys.size(); ++i) {
     const auto* entry = table_.find(round.keys[i]);
+    // A key that has changed during the round may have had jobs in transit, which no owner has
+    // counted.
     if (round.complete && entry != nullptr && entry->version == round.versions[i]) {
       judge(round.keys[i], round.elsewhere[i]);
     } else {

@@ -52,6 +52,7 @@ bool WholeWorkflowService::answer(Confirmation& confirmation) {
     if (!reply.busy.empty() && turn_.mono < confirmation.until) return false;
     confirmation.reply = std::move(reply);
   }
+  // A power loss must not undo a stop that its caller has been told of.
   meta::touch(turn_.batch(Level::kDisk));
   router_.close_call(confirmation.ticket, call::to_bytes(confirmation.reply),
                      turn_.after(Level::kDisk));
@@ -97,6 +98,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
     Retry& retry =
         retries_.try_emplace(number, Retry{{node_.config.id, number, until, is_new}}).first->second;
     retry.callers.emplace_back(done);
+    // A second retry of the same parent would copy its parts twice.
     if (retry.callers.size() > 1) continue;
     retry.calls.pause_until(turn_.mono);
     retry.calls.begin();

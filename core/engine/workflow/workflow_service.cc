@@ -39,6 +39,7 @@ void WorkflowService::on_member(const NodeId& member, bool has_returned) {
 
 void WorkflowService::held_up(Nanos duration) { was_paused_ |= duration >= kMayMissFactsAfter; }
 
+// A workflow may have been stopped during this owner's absence, and its jobs must not start first.
 void WorkflowService::hold_workflows() {
   if (table().empty()) return;
   for (const NodeId& owner : list()) spreader_->on_member(owner, true);
@@ -51,6 +52,7 @@ void WorkflowService::follow_facts() {
   spreader_->set_successor(parts_.job_transfer->leaves_to());
   if (std::exchange(was_paused_, false)) hold_workflows();
   if (!parts_.relay->conditions().held) spreader_->end_turn();
+  // The time limit keeps an offline owner from halting all workflows here.
   if (held_until_ == kNever || (turn_.mono < held_until_ && spreader_->awaits_lists())) return;
   held_until_ = kNever;
   parts_.owner->hold_workflows(turn_, false);

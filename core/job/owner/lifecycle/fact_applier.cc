@@ -14,6 +14,7 @@ constexpr Millis kApplyAgainAfter{1'000};
 }  // namespace
 
 MonoTime FactApplier::next_timer(const Now& now) const {
+  // A pass that ended during its reads would confirm a fact before its jobs have changed.
   if (open_reads_ > 0) return kNever;
   if (!pass_.empty() || !facts_.to_apply().empty()) return now.mono;
   MonoTime next = facts_.next_release();
@@ -42,6 +43,8 @@ void FactApplier::begin_pass() {
   SegmentIndex& index = storage_.journal().segments();
   for (auto& waiting = facts_.to_apply(); !waiting.empty() && pass_.size() < kFactsInPass;) {
     const FactKey& key = *pass_.insert(waiting.extract(waiting.begin())).position;
+    // A failed part covers only the jobs below one parent, and the whole workflow may be far
+    // larger.
     const JobId& id = key.kind == FactKind::kPartFailed ? key.scope : key.root;
     index.workflows().each(id, [&](std::uint64_t segment) {
       if (index.has_unfinished(segment)) segments_.insert(segment);
@@ -69,6 +72,7 @@ void FactApplier::read_segments(Turn& turn) {
       for (const auto number : numbers) fetch(later, number);
       if (good) return;
       later.found_damage();
+      // The unread jobs may be covered, so no fact of this pass may be confirmed yet.
       for (const FactKey& key : pass_) blocked_[key] = 0;
       review_at_ = later.mono + kApplyAgainAfter;
     };
@@ -87,6 +91,7 @@ void FactApplier::review(Turn& turn) {
   const auto& roots = table_.unaccepted_roots();
   review_at_ = turn.mono + kReviewFactsEvery + Millis{(roots.size() + blocked_.size()) / 200};
   std::erase_if(blocked_, [this](const auto& one) {
+    // A refused job comes back unchanged, so the fact is applied again once its transfer has ended.
     if (waiting_.outgoing().contains(one.second)) return false;
     if (auto* entry = facts_.find(one.first)) facts_.apply_again(*entry);
     return true;
@@ -132,6 +137,7 @@ void FactApplier::fetch(Turn& turn, std::uint64_t number) {
     if (job.error().code == Code::kNotFound) return;
     waiting_.cache().tell(later, job.error());
     for (const FactKey& key : pass_) blocked_[key] = 0;
+    // The job's deadline may have caused this read, and would otherwise never fire again.
     table_.deadlines().emplace(later.wall + kApplyAgainAfter, number);
     review_at_ = later.mono + kApplyAgainAfter;
   });
@@ -148,7 +154,10 @@ void FactApplier::apply(Turn& turn, const JobPtr& job) {
   FactTable::Entry* kill = nullptr;
   for (FactTable::Entry* entry : covering) {
     const auto& after = entry->fact.kill_after;
+    // Confirming now would miss this job, which may arrive at an owner that does not know the fact.
     if (is_frozen) blocked_[entry->fact.key] = job->number;
+    // A stop that was applied before has ordered its kill already. Of several new stops, the most
+    // urgent wins.
     if (after && !entry->is_applied && (kill == nullptr || after <= kill->fact.kill_after))
       kill = entry;
   }

@@ -38,6 +38,7 @@ bool AddStager::is_large(const AddRequest& add) const {
   if (add.joined || add.inquiry || !add.known.empty() || add.is_planned()) return false;
   std::size_t bytes = 0;
   for (const NewJob& job : add.jobs) {
+    // Such a job is never stored, so it must leave no staged row.
     if (job.level == Level::kMemory) return false;
     bytes += job.params.size() + job.payload.size();
   }
@@ -45,21 +46,25 @@ bool AddStager::is_large(const AddRequest& add) const {
 }
 
 void AddStager::begin(AddRequest& add, Steps steps) {
+  // If a queue changed between two slices, the jobs of one add would get different defaults.
   add.planned_with = queues_.table();
   StagedAdd& rows = stages_.emplace_back(add, std::move(steps)).rows;
   for (const NewJob& job : add.jobs) {
     if (job.id) rows.ids.push_back(*job.id);
   }
+  // Every other add searches these IDs.
   if (!std::ranges::is_sorted(rows.ids)) std::ranges::sort(rows.ids);
   storage_.journal().staged().adds.push_back(&rows);
 }
 
 void AddStager::plan(Turn& turn, Stage& stage) {
   AddRequest& add = stage.add;
+  // Planning a whole add in one turn would hold up every other call.
   const auto end = std::min(add.alike.size() + kPlannedSlicesInTurn * slice_jobs_, add.jobs.size());
   for (auto i = add.alike.size(); i < end; ++i) {
     apply_defaults(add.jobs[i], *add.planned_with);
     add.alike.push_back(0);
+    // The last turn checks only the first job of each such group, which keeps that turn short.
     if (i > 0 && are_alike(add.jobs[i - 1], add.jobs[i])) {
       ++add.alike[stage.leader];
     } else {
@@ -67,14 +72,20 @@ void AddStager::plan(Turn& turn, Stage& stage) {
     }
   }
   if (!add.is_planned()) return;
-  if (!stage.steps.check(turn)) return stage.rows.discard(turn);
-  stage.began = turn.wall;
+  // An add that will be refused, or that has duplicates, would only write rows to erase them again.
+  stage.steps.check(turn) ? choose_numbers(turn, stage) : stage.rows.discard(turn);
+}
+
+void AddStager::choose_numbers(const Now& now, Stage& stage) {
+  stage.began = now.wall;
   stage.counter = storage_.next_number();
-  const auto gap = slice_jobs_ + add.jobs.size() / 4 + extra_gap_;
+  // If other adds reach the staged numbers, all rows are written again. A larger add takes longer,
+  // and so needs more room.
+  const auto gap = slice_jobs_ + stage.add.jobs.size() / 4 + extra_gap_;
   stage.rows.first = job_at(segment_of(stage.counter + gap) + 1, 0);
   stage.numbers = storage_.numbers();
   stage.numbers.skip_to(stage.rows.first);
-  stage.linker.emplace(stage.numbers, storage_.workflows().facts(), add.returned_to);
+  stage.linker.emplace(stage.numbers, storage_.workflows().facts(), stage.add.returned_to);
 }
 
 std::size_t AddStager::write_contents(Turn& turn, Stage& stage) {
@@ -83,11 +94,13 @@ std::size_t AddStager::write_contents(Turn& turn, Stage& stage) {
   Job job = take_contents(turn, spec, stage.add.by, stage.numbers, stage.began);
   if (spec.step && stage.linker) stage.linker->link(turn, index, *spec.step, job);
   const auto bytes = stage.contents.add(turn, job);
+  // The add needs its contents again if the staged rows are discarded.
   return_contents(job, spec);
   stage.last = job.number;
   stage.rows.rows.resize(job.number - stage.rows.first + 1, job.row);
   if (job.payload_apart()) {
     stage.pieces = static_cast<unsigned>((job.payload_bytes - 1) / kPieceBytes + 1);
+    // This only records how to erase the pieces, which later slices write.
     erase_pieces(stage.rows.undo, keys::payload(job.number), job.payload_bytes);
   }
   if (spec.step && spec.step->distance == 0) stage.roots.push_back(std::move(job));
@@ -121,11 +134,14 @@ std::optional<WallTime> AddStager::land(Turn& turn, const AddRequest& add) {
     root.link.edit().run = 0;
     return storage_.workflows().facts().uncovered_run(root) == run;
   };
+  // The rows assume that each job is new and gets its planned number. Numbers must also ascend in
+  // the order of the commits.
   if (stage.rows.is_discarded || !add.is_all_new || storage_.next_number() > stage.rows.first ||
       !std::ranges::all_of(stage.roots, has_same_run)) {
     stage.rows.discard(turn);
     return std::nullopt;
   }
+  // From here on, the discard in end() must leave the rows alone.
   stage.rows.undo.clear();
   std::erase(staged.adds, &stage.rows);
   storage_.numbers().skip_to(stage.rows.first);
@@ -137,9 +153,12 @@ void AddStager::end(Turn& turn) {
   Stage& stage = stages_.front();
   if (stage.linker) {
     const auto taken = storage_.next_number() - stage.counter;
+    // Without this, a steady flow of other adds could overrun every stage. The gap shrinks again,
+    // because its numbers are never used.
     extra_gap_ = std::min(std::max(extra_gap_ - extra_gap_ / 8, 16 * taken), kLargestExtraGap);
   }
   stage.steps.end(turn, stage.rows.lost_an_id);
+  // An add that was refused in the end must leave no rows.
   stage.rows.discard(turn);
   std::erase(storage_.journal().staged().adds, &stage.rows);
   stages_.pop_front();

@@ -65,6 +65,7 @@ class AddStager final {
   };
 
   void plan(Turn& turn, Stage& stage);
+  void choose_numbers(const Now& now, Stage& stage);
   void write_slice(Turn& turn, Stage& stage) const;
   static std::size_t write_contents(Turn& turn, Stage& stage);
   void end(Turn& turn);

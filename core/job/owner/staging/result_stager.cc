@@ -19,12 +19,16 @@ bool ResultStager::take(const Now& now, const NodeId& from, const wire::JobDone&
   if (result.size() < kPieceBytes || done.outputs > 0 ||
       static_cast<JobEnd::Kind>(done.end) != JobEnd::Kind::kOk || !is_current(from, done))
     return false;
+  // The worker repeats the result until it is acknowledged, and a copy must not overtake the
+  // pieces.
   if (has_result_of(done.token)) return true;
   std::size_t bytes = result.size();
   for (const Held& held : held_) bytes += held.result.bytes.size();
+  // A slow disk must not fill the memory with results that wait.
   if (bytes > limits::kUnwrittenBytes) return false;
   Held& held = held_.emplace_back(
       Held{from, done, Bytes(done.notes), {done.job_number, std::move(result)}, now.mono});
+  // The views in `done` point into the message, which is gone after this turn.
   held.done.result = held.result.bytes;
   held.done.notes = held.notes;
   held.done.error = held.done.traceback = {};
@@ -36,6 +40,8 @@ void ResultStager::end_turn(Turn& turn) {
   pacer_.end_turn(turn);
   Held& held = held_.front();
   StagedResult& result = held.result;
+  // Further pieces could overwrite the result of a later run. The completion is still passed on, so
+  // that the worker gets its answer.
   if (!result.is_discarded && is_current(held.from, held.done)) {
     if (turn.mono < pacer_.next_write(held.since)) return;
     staged_.result = &result;

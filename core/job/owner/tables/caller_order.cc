@@ -56,11 +56,14 @@ Result<void> CallerOrder::check(const call::AddLabel& label, const NewJob& job) 
 void CallerOrder::on_new_job(Turn& turn, const call::AddLabel& label, const NewJob& job) {
   if (label.caller == 0) return;
   Caller& caller = arrive(turn, label);
+  // The caller repeats no add before `oldest`. Waiting for `prune_at` avoids a scan for each job.
   if (!caller.marks.empty() && label.oldest >= caller.prune_at)
     prune(turn, label.caller, caller, label.oldest);
   const bool in_memory = job.level == Level::kMemory;
+  // A restart loses such a job but keeps the later stored jobs, which opens a gap after the fact.
   if (in_memory) caller.memory_below = std::max(caller.memory_below, label.position + 1);
   const auto missing_below = std::max(caller.gaps_below, in_memory ? 0 : caller.memory_below);
+  // A mark costs a row, so it is written only while the caller may still repeat a missing add.
   const auto order = label.oldest < std::min(label.position, missing_below) ? order_of(job) : 0;
   if (order == 0) return;
   if (caller.marks.insert_or_assign(order, label.position).second) ++marks_;
@@ -78,6 +81,7 @@ void CallerOrder::on_complete(Turn& turn, const call::AddLabel& label) {
 }
 
 CallerOrder::Caller& CallerOrder::arrive(Turn& turn, const call::AddLabel& label) {
+  // The factor of two spreads the cost of the sorting over many callers.
   if (callers_.size() > 2 * limits::kOrderedCallers || marks_ > 2 * limits::kOrderMarks)
     forget_old_callers(turn);
   Caller& caller = callers_[label.caller];

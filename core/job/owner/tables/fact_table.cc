@@ -40,6 +40,8 @@ Result<void> FactTable::open(const Now& now, const Snapshot& snapshot) {
   const auto read_fact = [&](BytesView, BytesView sealed) -> Result<void> {
     if (WorkflowFact fact; call::from_bytes(body_of(sealed).rest(), fact)) {
       entries_[fact.key] = {fact, now.mono};
+      // The progress of a fact is not stored, and the crash may have come before any of these
+      // steps.
       for (auto* keys : {&to_apply_, &to_spread_, &unshared_}) keys->insert(fact.key);
     }
     return {};
@@ -50,6 +52,7 @@ Result<void> FactTable::open(const Now& now, const Snapshot& snapshot) {
     const auto owner = name.raw(sizeof(NodeId));
     auto in = body_of(sealed);
     const auto run = in.u64();
+    // A damaged mark must not excuse its owner from confirming a stop.
     if (name.done()) marks_[{bucket, NodeId::from_raw(owner)}] = in.ok() ? run : UINT64_MAX;
     return {};
   };
@@ -96,6 +99,7 @@ void FactTable::declare(Turn& turn, const WorkflowFact& fact) {
 
 void FactTable::request_stop(Turn& turn, WorkflowFact stop) {
   auto& through = stop.key.through;
+  // A stop with the same key as an earlier stop would be ignored as a repeat.
   if (const Entry* last = newest_stop(stop.key.root))
     through = std::max(through, last->fact.key.through);
   through = std::max(through + kRunsOfParts, current_run(turn, stop.key.root));
@@ -186,11 +190,13 @@ std::vector<FactTable::Entry*> FactTable::covering(const Job& job) {
   for (const JobId& scope : std::set{JobId{}, job.add(), tenant_scope(job)})
     add_all(kStopped, scope);
   add_all(kPartFailed, job.link->scope);
+  // A part that has been released must not be changed again.
   if (job.extended->awaits_root) add_all(kAccepted, job.add());
   return found;
 }
 
 FactKind FactTable::cause_of_stop(const Now& now, const Job& job) {
+  // covering() returns the facts in the order of their precedence.
   const auto facts = covering(job);
   const FactKind kind = facts.empty() ? FactKind::kNone : facts.front()->fact.key.kind;
   if (kind == FactKind::kDuplicate || kind == FactKind::kStopped) return kind;

@@ -21,6 +21,7 @@ void JobExporter::halt(Turn& turn, const QueueSpec& spec, std::string why, std::
   waiting_.rerouted().return_all_to_lanes();  // Only the jobs in their lanes leave in order.
   waiting_.timers().release_all(turn);
   if (queue.running == 0) return;
+  // A prefetched job would otherwise start here, and the move would have to wait for its run.
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue == &queue) Dispatcher::recall_all(turn, window);
   }
@@ -38,6 +39,8 @@ void JobExporter::revoke_runs(Turn& turn) {
 void JobExporter::revoke(Turn& turn, ActiveJob& active) {
   Job& job = *active.job;
   if (!active.may_run) return requeuer_.requeue(turn, job.number);
+  // The run may go on, so its job must not start at the successor before the worker confirms or the
+  // lease ends.
   if (is_limited(queues_.lane(job.lane))) {
     active.revoked = true;
     if (active.window != nullptr) active.heard = active.window->heard;
@@ -146,6 +149,7 @@ std::vector<std::uint64_t> JobExporter::begin_range(TransferSelection& packing,
   std::vector states{packing.finished ? JobState::kGivenUp : JobState::kQueued};
   if (packing.results_after != StoreTime::max()) states.push_back(JobState::kSucceeded);
   auto segments = segments_from(packing.from, std::move(states));
+  // The list of segments is cut off, and a later `end` would skip the jobs beyond it.
   if (segments.size() == kTransferSegments)
     packing.end = std::min(packing.end, job_at(segments.back() + 1, 0));
   if (packing.finished) return segments;
@@ -182,9 +186,11 @@ void JobExporter::drop_outdated(Turn& turn, TransferSelection& packing,
                                             !queues_.lane(one.job->lane).strict());
   });
   if (packing.finished) return;
+  // The receiver may not know of the stop or of the key's new holder, and would run such a job.
   std::erase_if(packing.jobs, [&](const PackedJob& one) {
     return finisher_.end_if_stopped(turn, one.job) || finisher_.drop_if_key_lost(turn, one.job);
   });
+  // A job that can never be sent would keep the move from ending.
   for (const auto number : packing.damaged) {
     fetcher_.fetch(turn, number, [this](Turn& later, const Result<JobPtr>& job) {
       if (!job || !waiting_.contains(**job)) return;
@@ -197,6 +203,7 @@ void JobExporter::drop_outdated(Turn& turn, TransferSelection& packing,
 void JobExporter::on_refused(Turn& turn, const std::vector<JobPtr>& sent) {
   for (const auto& job : sent) {
     const bool left_lane = outgoing_.remove(*job);
+    // Only a job whose turn came during the transfer was taken out of its lane.
     if (left_lane) queues_.push(queues_.lane(job->lane), {storage_.next_number(), job->number});
     waiting_.timers().cancel_expiry(*job);  // The timer may have fired meanwhile, so set it anew.
     waiting_.timers().watch_expiry(turn, *job, job->stored());
@@ -349,6 +356,7 @@ void JobExporter::read_tombstones(Turn& turn, std::function<void(Turn&, std::vec
     return [this, segments, done, read](Turn& later) {
       TombstoneTimes& times = storage_.journal().segments().tombstones();
       const auto again = storage_.time(later) + kIdKept;
+      // The segments were taken off the timer, so their tombstones would otherwise stay forever.
       if (!*read) {
         for (const auto segment : segments) times.add(segment, again);
         return done(later, {});

@@ -24,10 +24,12 @@ Result<void> list_ids_of(JobReader& reader, std::uint64_t segment, std::uint64_t
   reader.segment(segment).each([&](const Standing& standing, BytesView tail) {
     if (standing.number < from || standing.number >= page.next) return;
     if (!with_unfinished && !is_terminal(standing.state)) return void(page.next = standing.number);
+    // The successor has got this job itself, together with its ID.
     if (standing.extended->travel.went_to == successor) return;
     Job job;
     static_cast<Standing&>(job) = standing;
     if (job.purged) return page.ids.push_back({JobId::from_raw(tail), fingerprint(job)});
+    // Only an ID that a caller has chosen can be added again.
     if (!job.foreign_id) return;
     if (const auto topic = reader.topic(job); !topic) good = fail(topic.error());
     if (!good || !reader.contents(job)) return;
@@ -96,6 +98,7 @@ void KnownAdds::list(Turn& turn, std::uint64_t from, const NodeId& successor, bo
 }
 
 void KnownAdds::keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<void> done) {
+  // The sender retires on this answer, so the IDs must be on disk first.
   using Round = LookupRound<void>;
   const auto sync = [this, done = std::move(done)](Turn& later, Result<void> good) {
     later.batch(Level::kDisk);
@@ -115,6 +118,8 @@ void KnownAdds::keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<
                       Turn& later, const Result<Lookups::Found>& found) {
           const bool added_meanwhile = storage_.caller_ids().end_lookup(entry.id, began);
           if (!found) round->result = fail(found.error());
+          // The lookup cannot have seen a job that was added since, and a tombstone would hide that
+          // job.
           if (found && !added_meanwhile && (!found->job || is_replaced(*found->job)))
             store_id(later, entry);
           round->close_one(later);
