@@ -105,11 +105,6 @@ Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
   return result_or_failure(wait(timeout));
 }
 
-Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
-  if (!target_) return closed();
-  return target_->wait(id_, limits::kResultBytes, timeout);
-}
-
 // --- Registration
 
 Registration::Registration(std::shared_ptr<runtime::RegistrationHandle> handle)

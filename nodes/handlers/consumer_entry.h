@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "core/base/log.h"
 #include "core/job/consumer/job_intake.h"
@@ -16,6 +17,7 @@
 
 namespace headrace::runtime {
 
+class DeferredWait;
 class Slots;
 using Handler = std::function<JobOutcome(RunningJob&)>;
 
@@ -42,6 +44,10 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::atomic<StopReason> stop_reason{StopReason::kNone};
   std::atomic<MonoTime> kill_at{kNever};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().
+  // These three belong to DeferredWait, and have the same guard.
+  std::vector<DeferredWait*> deferred_waits{};
+  bool has_returned = false, watches_refusals = false;
+  std::atomic<bool> is_deferred{false};
   // Only the handler's thread writes these two.
   bool has_waited = false;
   std::atomic<bool> wait_cancelled{false};  // By its consumer's stop, so a failure does not count.

@@ -42,22 +42,12 @@ Result<void> DeferredRun::check_keep(const ParamSet& values) const {
 
 Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
   Result<void> lent;
-  state_->open_updates().while_open([&] {
-    Slots& slots = *state_->consumer->slots;
-    slots.lending_.awaits(*state_, awaited);
-    if (!state_->lent) lent = slots.lend(*state_);
-    state_->lent = lent.has_value();
-  });
+  state_->open_updates().while_open(
+      [&] { lent = state_->consumer->slots->wait_deferred(*state_, awaited); });
   return lent;
 }
 
-void DeferredRun::end_wait() const {
-  state_->open_updates().while_open([&] {
-    Slots& slots = *state_->consumer->slots;
-    slots.lending_.awaits(*state_, JobId{});
-    if (state_->lent) slots.take_back_now(*state_);
-  });
-}
+void DeferredRun::end_wait() const { static_cast<void>(begin_wait({})); }
 
 bool DeferredRun::blocks(const JobInfo& job) const {
   bool blocks = false;

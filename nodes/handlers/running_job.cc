@@ -155,6 +155,7 @@ Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
 DeferredJob RunningJob::defer() {
   params();  // so that any thread may ask
   state_.open_updates().defer();
+  state_.is_deferred = true;
   return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
                         state->open_updates().finish(unintended_end(JobEnd::Kind::kFail,
                             "the job was deferred, but its DeferredJob was destroyed without finish()"));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "nodes/events/waits.h"
+#include "nodes/handlers/deferred_wait.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -111,6 +112,7 @@ std::optional<JobEnd> Slots::put_off(const Run& run) {
   auto end = updates.await(
       [self = shared_from_this(), run](JobEnd later) { self->resume(run, std::move(later)); });
   if (abandoned_) updates.abandon([&] { run->stop(StopReason::kLost); });
+  if (!end) DeferredWait::on_handler_returned(*run);
   return end;
 }
 
@@ -248,6 +250,16 @@ Result<void> Slots::lend(const RunningJobState& run) {
   return {};
 }
 
+Result<void> Slots::wait_deferred(RunningJobState& run, const JobId& awaited) {
+  lending_.awaits(run, awaited);
+  if (awaited.is_zero()) {
+    if (run.lent) take_back_now(run);
+    return {};
+  }
+  if (run.lent) return {};
+  return lend(run).map([&] { run.lent = true; });
+}
+
 // A handler past its time limit may never return, and a lender may be waiting for that very job.
 bool Slots::has_slot_free() const {
   const auto late = std::ranges::count_if(
@@ -292,7 +304,7 @@ Result<void> HandlerWait::begin() {
   if (thread_run.slots->one_thread_) {
     return fail(Code::kInvalid,
                 "this handler cannot wait for a job, because its consumer has only one thread; "
-                "defer the job and use result_async()");
+                "defer the job and use try_result()");
   }
   auto thread = thread_run.slots->workers_.reserve(1);
   if (!thread) return fail(thread.error());

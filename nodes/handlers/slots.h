@@ -9,8 +9,8 @@
 // the slot. The handler regains a slot before it continues, so at most `parallel` handlers run,
 // apart from those past their time limit. The loop decides which run begins in a lent slot.
 //
-// A deferred run keeps its slot, but no thread. It lends its slot through DeferredRun. With
-// `one_thread`, a single worker begins the runs of all slots.
+// A deferred run keeps its slot, but no thread. It lends its slot through DeferredRun or
+// DeferredWait. With `one_thread`, a single worker begins the runs of all slots.
 //
 // The loop calls add() and withdraw(), and any thread may call end(), running() and wait_idle().
 // The rest runs on workers. The consumer's entry, its handle and the workers share this object.
@@ -79,6 +79,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
  private:
   friend class HandlerWait;
   friend class DeferredRun;
+  friend class DeferredWait;
 
   using Run = std::shared_ptr<RunningJobState>;
   void start_work(std::size_t slots);
@@ -91,6 +92,8 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   Run next(const Run& done, MonoTime now, bool& last);
   void remove(const Run& ended) HEADRACE_REQUIRES(mutex_);
   Result<void> lend(const RunningJobState& run);
+  // For a deferred run, inside RunUpdates::while_open(). A zero `awaited` takes the slot back.
+  Result<void> wait_deferred(RunningJobState& run, const JobId& awaited);
   bool has_slot_free() const HEADRACE_REQUIRES(mutex_);
   void take_back(const RunningJobState& run);
   void take_back_now(RunningJobState& run);  // May exceed `parallel`.

@@ -178,7 +178,8 @@ class RunningJob {
   Result<EventId> publish(const DurableEvent& event);
 
   // Lets the job continue after the handler returns. Call it once, return JobOutcome::later(), and
-  // call DeferredJob::finish() when the work is done. The job keeps its slot until then.
+  // call DeferredJob::finish() when the work is done. The job keeps its slot until then, except
+  // while it waits for another job (see JobHandle::awaited_by()).
   [[nodiscard]] DeferredJob defer();
 
  private:
@@ -195,6 +196,7 @@ class DeferredJob {
   void finish(const JobOutcome& outcome) const;  // Only the first call has an effect.
 
  private:
+  friend class JobHandle;
   std::shared_ptr<runtime::RunningJobState> state_;
 };
 
@@ -249,8 +251,15 @@ class [[nodiscard]] JobHandle {
   Result<void> wait_async(std::function<void(Result<JobInfo>)> done,
                           std::stop_token given_up = {}) const;
 
+  // Returns a handle whose waits lend the slot of `job` and its share of the queue's limits, as a
+  // handler's result() does. These waits can fail with the same kInvalid and kFull. A wait that the
+  // handler's own thread starts after defer() needs no such handle. The lending begins when the
+  // handler has returned. The job continues as soon as the wait ends, even if no slot is free.
+  JobHandle awaited_by(const DeferredJob& job) const;
+
  private:
   std::shared_ptr<CallTarget> target_;
+  std::weak_ptr<runtime::RunningJobState> waiter_{};
   JobId id_;
   Level level_;
   bool existed_;

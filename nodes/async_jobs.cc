@@ -1,11 +1,14 @@
-// The functions of Jobs and JobHandle that never block.
+// The functions of Jobs and JobHandle that never block, and the waits of deferred jobs.
 #include <utility>
 
 #include "core/call/wait_rounds.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/try_calls.h"
+#include "nodes/handlers/deferred_wait.h"
+#include "nodes/handlers/slots.h"
 #include "nodes/threads/clock.h"
+#include "nodes/threads/interrupt.h"
 
 namespace headrace {
 namespace {
@@ -67,11 +70,40 @@ Result<void> JobHandle::try_info(Completion<JobInfo> done, Millis timeout) const
   });
 }
 
+JobHandle JobHandle::awaited_by(const DeferredJob& job) const {
+  JobHandle handle = *this;
+  handle.waiter_ = job.state_->shared_from_this();
+  return handle;
+}
+
+// A blocking wait cannot be cancelled, so the wait of a deferred job looks for a refusal in rounds.
+Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
+  if (!target_) return fail(Code::kClosed, "the node is closed");
+  const auto run = runtime::HandlerWait::run() ? nullptr : waiter_.lock();
+  if (!run) return target_->wait(id_, limits::kResultBytes, timeout);
+  constexpr Millis kRound{1'000};
+  const auto deadline = timeout ? runtime::deadline_after(runtime::mono_now(), *timeout) : kNever;
+  const auto lending = runtime::DeferredWait::begin(run, target_, id_, {});
+  for (;;) {
+    const auto left =
+        std::max(std::chrono::ceil<Millis>(deadline - runtime::mono_now()), Millis{0});
+    auto job = target_->wait(id_, limits::kResultBytes, std::min(left, kRound));
+    if (job || job.error().code != Code::kTimeout || left <= kRound || runtime::interrupted())
+      return job;
+    if (const auto refusal = lending->refusal()) return fail(*refusal);
+  }
+}
+
 Result<void> JobHandle::try_wait(Completion<JobInfo> done, std::optional<Millis> timeout,
                                  std::stop_token stop) const {
   const auto deadline = timeout ? runtime::deadline_after(runtime::mono_now(), *timeout) : kNever;
   return begin_at(target_, done, [&](const std::shared_ptr<CallTarget>& target) {
-    auto ended = [deadline, done = std::move(done)](Result<JobInfo> job) {
+    const auto lending = runtime::DeferredWait::begin(waiter_.lock(), target, id_, stop);
+    if (lending) stop = lending->stop_token();
+    auto ended = [deadline, lending, done = std::move(done)](Result<JobInfo> job) {
+      if (lending) lending->end();
+      if (const auto refusal = lending && !job ? lending->refusal() : std::nullopt)
+        return done(fail(*refusal));
       if (runtime::mono_now() < deadline || !call::next_round(job)) return done(std::move(job));
       done(fail(job ? timeout_of_wait(*job) : Error{Code::kTimeout, job.error().message}));
     };
