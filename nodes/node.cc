@@ -263,6 +263,14 @@ void runtime::warn_of_unprotected_authority(const Node& node) {
   std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
 }
 
+bool runtime::is_opening(const Node& node, std::string_view topic) {
+  return std::static_pointer_cast<Runtime>(target_of(node))->plane().is_opening(topic);
+}
+
+void runtime::shorten_drain(const Node& node, Millis drain) {
+  std::static_pointer_cast<Runtime>(target_of(node))->shorten_drain(mono_now() + drain);
+}
+
 bool runtime::is_sending(const Node& node) {
   return std::static_pointer_cast<Runtime>(target_of(node))->is_sending_to({});
 }

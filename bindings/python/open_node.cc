@@ -172,6 +172,7 @@ OpenNode::~OpenNode() {
     start_closing(Millis{0});
     warn_unclosed(name_);
   }
+  if (is_close_interrupted_) runtime::shorten_drain(*node_, Millis{0});
   if (stop_fd_ >= 0) ::close(stop_fd_);
   const bool own_callback = runtime::in_callback(*node_);
   if (!own_callback) {
@@ -228,7 +229,8 @@ void OpenNode::close(Millis drain) {
     const GilRelease release;
     closing->wait(kNever);
   }
-  if (PyErr_Occurred() != nullptr) throw py::error_already_set();
+  is_close_interrupted_ = PyErr_Occurred() != nullptr;
+  if (is_close_interrupted_) throw py::error_already_set();
   forget_callbacks();
   if (first) warn_of_abandoned(name_, runtime::abandoned_jobs(*node_));
   if (!closing->left_some()) return take(*closing->result);
@@ -267,6 +269,8 @@ void OpenNode::close_all() {
     if (node->forks_ != forks() || (node->closing_ && node->closing_->left_some())) continue;
     node->stop();
     if (!node->closing_) node->start_closing(timers::kDrain);
+    // The wait below is limited, and the node must have time to log what it abandons.
+    runtime::shorten_drain(*node->node_, node->is_close_interrupted_ ? Millis{0} : timers::kDrain);
     closings.emplace(node->name_, node->closing_);
   }
   const auto deadline = runtime::deadline_after(runtime::mono_now(), timers::kDrain + kExitPatience);

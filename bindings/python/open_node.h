@@ -59,6 +59,7 @@ class OpenNode final : public Host {
   const std::shared_ptr<Host> for_handles_;
   int stop_fd_ = -1;
   std::shared_ptr<Closing> closing_;  // guarded by the GIL, as are the callbacks
+  bool is_close_interrupted_ = false;  // Ctrl-C has ended the wait for `closing_`.
   std::vector<std::weak_ptr<Kept>> callbacks_;
   std::size_t look_over_ = 64;  // so many callbacks for those that have gone
 };

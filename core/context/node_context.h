@@ -34,6 +34,7 @@ struct NodeContext {
   Turn turn;
   Receipts receipts{[this](const NodeId& node) { return node != config.id && is_live(node); }};
 
+  std::vector<NodeId> connecting_data_lanes{};  // Their handshakes are crossing a long link.
   MonoTime opened{};
   MonoTime advert_at = kNever;
   bool members_changed = false;  // In this turn.

@@ -65,8 +65,11 @@ Result<void> StoreEngine::open(const Snapshot& store) {
       .and_then([&] { return generation_.open(store); })
       .and_then([&] { return jobs_.open(store, queues_.read_queues()); })
       .map([&] {
-        parts_.owner->reachability().find_contacts_by(
-            [this](const NodeId& node) { return contact_of(node_.membership, node); });
+        parts_.owner->reachability().find_contacts_by([this](const NodeId& node) {
+          job::Contact contact = contact_of(node_.membership, node);
+          contact.is_connecting = std::ranges::count(node_.connecting_data_lanes, node) > 0;
+          return contact;
+        });
       })
       .and_then([&] { return durables_.open(store); })
       .map([&] { jobs_.publish_alarms(); })

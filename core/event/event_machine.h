@@ -111,6 +111,7 @@ class EventMachine final {
   void on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now);
   bool hears_jobs() const { return of_jobs_ > 0; }
   // The number of nodes that an event on `topic` would go to. 0 for an invalid topic.
+  bool is_opening(std::string_view topic) const { return sender_.is_opening(topic); }
   std::size_t match_count(std::string_view topic) const {
     return sender_.router().match_count(topic);
   }

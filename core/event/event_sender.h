@@ -142,6 +142,8 @@ class EventSender final {
   MonoTime next_timer() const;
   // For the end: whether all that was published has arrived at the nodes that move. Has them asked.
   bool all_arrived(MonoTime now);
+  // Whether `topic` has listeners, but none of their nodes has opened its window yet.
+  bool is_opening(std::string_view topic) const;
   std::size_t unconfirmed_nodes() const;  // Includes the nodes that do not move.
   // A window also stalls while its link is slow, or carries jobs. If this function returns true, report
   // the nodes whose connections advance. The events for those nodes are kept.

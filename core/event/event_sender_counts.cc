@@ -23,6 +23,20 @@ std::size_t EventSender::unconfirmed_nodes() const {
       lanes_, [](const auto& lane) { return lane.second->is_unconfirmed(); }));
 }
 
+bool EventSender::is_opening(std::string_view topic) const {
+  const auto route = router_.route(topic);
+  if (!route || route->local) return false;
+  std::vector<NodeId> nodes = route->remotes;
+  for (const auto& wisher : route->wishers) nodes.push_back(wisher.node);
+  for (const auto& group : route->groups) {
+    for (const auto& member : group.members) nodes.push_back(member.node);
+  }
+  return !nodes.empty() && std::ranges::all_of(nodes, [this](const NodeId& node) {
+    const auto lane = lanes_.find(node);
+    return lane != lanes_.end() && !lane->second->window.session().exists();
+  });
+}
+
 bool EventSender::wants_link_news(MonoTime now) const {
   return now >= link_news_at_ + kLaneStall && std::ranges::any_of(waiting_, &EventLane::stalled);
 }

@@ -12,9 +12,10 @@ struct Contact {
   std::string name{};
   std::string endpoint{};
   std::string data_endpoint{};
-  bool loopback = false;  // The node listens only on a loopback address.
-  bool suspect = false;   // Other members get no answer from the node either.
-  bool leaf = false;      // The node has dialled this store, and has no endpoints.
+  bool loopback = false;       // The node listens only on a loopback address.
+  bool suspect = false;        // Other members get no answer from the node either.
+  bool leaf = false;           // The node has dialled this store, and has no endpoints.
+  bool is_connecting = false;  // The handshake of the data lane is crossing a long link.
 };
 
 using FindContact = std::function<Contact(const NodeId& node)>;

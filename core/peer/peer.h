@@ -65,6 +65,7 @@ class Peer final : private NodePort {
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
   void on_job_awaits(job::RunId run, const JobId& awaited) { intake_.set_awaited(run, awaited); }
   void on_connecting(const Now& now, const NodeId& node) { node_.membership.link_connecting(now.mono, node); }
+  void set_connecting_data_lanes(std::vector<NodeId> nodes) { node_.connecting_data_lanes = std::move(nodes); }
   bool awaits_first_answer() const { return node_.membership.awaits_first_answer(); }
   void set_time_to_connect(Nanos time) { node_.membership.set_time_to_connect(time); }
   void on_refused(const Now& now, const NodeId& node);  // its connection was redialled and refused

@@ -1,6 +1,13 @@
 #include "nodes/database/lease.h"
 
 namespace headrace::database {
+namespace {
+
+// The table has no column for progress, so a renewal reports progress by a step of this size. Ordinary
+// renewals, which add 1, never add as much between two looks of a standby relay.
+constexpr std::int64_t kAdvancingBeat = 1'000'000;
+
+}  // namespace
 
 Result<Lease::Claim> Lease::claim(Connection& connection, Seq first, MonoTime now) {
   if (renewed_ && now - *renewed_ < term_ / 4) return Claim::kKept;
@@ -17,7 +24,8 @@ Result<Lease::Claim> Lease::claim(Connection& connection, Seq first, MonoTime no
   const Sight sight{row->at(0), row->at(1), first};
   if (!sight.holder.empty() && sight.holder != self_) {
     renewed_.reset();
-    if (seen_.holder != sight.holder || seen_.first != first) first_since_ = now;
+    const bool advances = to_number(sight.beat) - to_number(seen_.beat) >= kAdvancingBeat;
+    if (seen_.holder != sight.holder || seen_.first != first || advances) first_since_ = now;
     if (std::exchange(seen_, sight) != sight) seen_since_ = now;
     seen_term_ = Millis{to_number(row->at(2))};
     if (now - seen_since_ < seen_term_) return Claim::kRefused;
@@ -40,9 +48,11 @@ Result<Lease::Claim> Lease::claim(Connection& connection, Seq first, MonoTime no
   });
 }
 
-Result<void> Lease::renew_early(Connection& connection, MonoTime now) {
+Result<void> Lease::renew_early(Connection& connection, MonoTime now, bool advances) {
   if (!renewed_ || now - *renewed_ < term_ / 8) return {};
-  return connection.run("UPDATE " + table_ + " SET beat = beat + 1 WHERE holder = ?", {self_})
+  const std::string step = std::to_string(advances ? kAdvancingBeat : 1);
+  return connection
+      .run("UPDATE " + table_ + " SET beat = beat + " + step + " WHERE holder = ?", {self_})
       .map([&](const Rows& changed) {
         renewed_ = changed == Rows{{"1"}} ? std::optional(now) : std::nullopt;
       });

@@ -27,7 +27,8 @@ class Lease final {
   // holds the lease for at least three quarters of a term.
   Result<Claim> claim(Connection& connection, Seq first, MonoTime now);
   // Call this when the relay writes anyway, so that claim() need not disturb the application.
-  Result<void> renew_early(Connection& connection, MonoTime now);
+  // With `advances`, standby relays learn that a batch is crossing a slow link.
+  Result<void> renew_early(Connection& connection, MonoTime now, bool advances = false);
   Result<void> release(Connection& connection);
   bool held() const { return renewed_.has_value(); }
 

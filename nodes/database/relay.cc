@@ -19,6 +19,7 @@
 #include "nodes/database/table_report.h"
 #include "nodes/database/trouble.h"
 #include "nodes/runtime/relay_heartbeat.h"
+#include "nodes/runtime/setup.h"
 #include "nodes/threads/poll.h"
 #include "transport/system/thread.h"
 
@@ -27,7 +28,8 @@ namespace {
 
 using runtime::mono_now;
 
-constexpr Millis kLook{50};  // Between checks for a stop, or of another node's lease.
+constexpr Millis kLook{50};                // Between checks for a stop, or of another node's lease.
+constexpr Millis kLookForProgress{1'000};  // Each look scans the node's sockets.
 constexpr Backoff kRetries{Millis{100}, Millis{2'500}};  // But at most a quarter of the lease.
 constexpr Millis kForStandby{250};  // Time for a standby relay to find a released lease.
 constexpr Millis kHeldLong{5'000};  // A longer wait for an open transaction is logged.
@@ -163,6 +165,7 @@ class Relay final {
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // The lease holder that was logged last.
   std::optional<MonoTime> refused_since_;  // The node has accepted no row since then.
+  bool was_refused_ = false;               // The node accepted no row of the last batch.
   MonoTime trusts_holder_from_{};
   MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{}, inspect_at_{};
 };
@@ -375,12 +378,21 @@ Result<void> Relay::deliver(const Batch& batch, Result<void>& taken,
   if (!helper) return fail(helper.error());
   auto kept = meanwhile ? meanwhile() : Result<void>{};
   runtime::let_go_to_wait();
+  MonoTime look_at = began + kLookForProgress;
+  bool advances = false;
   for (MonoTime stop_by = kNever; answer.wait_for(kLook) != std::future_status::ready;) {
     const auto now = mono_now();
     if (stop_.stop_requested())
       stop_by = std::min<MonoTime>(stop_by, now + timers::kRelayEndsBatchWithin);
     if (now >= stop_by || runtime::interrupted()) abandoned.request_stop();
-    if (kept) kept = asked(lease_.renew_early(*connection_, now));
+    if (now >= look_at) {
+      look_at = now + kLookForProgress;
+      // Sending a refused batch again and again is no progress.
+      advances = !was_refused_ && runtime::is_sending(node_);
+      if (advances) heartbeat_->beat();
+      if (advances) watchdog_.on_progress();
+    }
+    if (kept) kept = asked(lease_.renew_early(*connection_, now, advances));
   }
   helper->join();
   taken = answer.get();
@@ -390,7 +402,8 @@ Result<void> Relay::deliver(const Batch& batch, Result<void>& taken,
                       count_of(batch.rows.size() + before - unmarked_.size(), "row") +
                       ", which will be relayed again");
   }
-  if (taken || unmarked_.size() > before) refused_since_.reset();
+  was_refused_ = !taken && unmarked_.size() == before;
+  if (!was_refused_) refused_since_.reset();
   if (!taken && !refused_since_) refused_since_ = began;
   return kept;
 }

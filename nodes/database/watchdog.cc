@@ -41,6 +41,13 @@ Watchdog::Waits::iterator Watchdog::begin(const char* what, int socket) {
   return waits_.insert(waits_.end(), {what, socket, now, now + kWarnOfWait});
 }
 
+void Watchdog::on_progress() {
+  const transport::MutexLock lock(mutex_);
+  for (Wait& wait : waits_) {
+    if (wait.socket < 0) wait.warn_at = std::max(wait.warn_at, runtime::mono_now() + kWarnOfWait);
+  }
+}
+
 bool Watchdog::end(Waits::iterator wait) {
   const transport::MutexLock lock(mutex_);
   const bool cut = wait->cut;

@@ -37,6 +37,8 @@ class Watchdog final {
           Error{Code::kStore, "no answer came in time, so the relay has closed its connection"};
     return result;
   }
+  // Postpones the warnings about the calls that have no socket.
+  void on_progress();
 
  private:
   struct Wait {

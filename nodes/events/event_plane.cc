@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "core/base/timers/events.h"
 #include "core/base/utf8.h"
 #include "core/wire/event_extras.h"
 #include "headrace/topic.h"
 #include "nodes/events/answering.h"
 #include "nodes/shared_memory/node_pool.h"
 #include "nodes/threads/interrupt.h"
+#include "nodes/threads/poll.h"
 
 namespace headrace::runtime {
 namespace {
@@ -253,6 +255,11 @@ std::size_t EventPlane::match_count(std::string_view topic) {
   return machine_.match_count(topic);
 }
 
+bool EventPlane::is_opening(std::string_view topic) {
+  const Lock lock(mutex_);
+  return !closed_ && machine_.is_opening(topic);
+}
+
 Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   if (auto valid = Topic::check(topic); !valid) return valid;
   const auto deadline = deadline_after(mono_now(), timeout);
@@ -263,8 +270,12 @@ Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   });
   --waiting_;
   if (closed_) return closed();
-  if (heard) return {};
-  return fail(Code::kTimeout, "nobody listens at " + shown(topic) + " yet");
+  if (!heard) return fail(Code::kTimeout, "nobody listens at " + shown(topic) + " yet");
+  lock.unlock();
+  // Over a long link, a window takes longer to open than publish() waits for it.
+  const auto opens_by = std::min<MonoTime>(deadline, mono_now() + timers::kWindowOpensWithin);
+  Poll(Millis{1}, opens_by).until([&] { return !is_opening(topic); });
+  return {};
 }
 
 void EventPlane::metrics(MetricList& out) const {

@@ -128,7 +128,8 @@ class EventPlane final : public EventPort {
   void publish_system(std::string_view topic, BytesView params);
   // Nodes that an event there would go to; 0 for what is no topic.
   std::size_t match_count(std::string_view topic);
-  // Until match_count() is above 0. kInvalid, kTimeout, kClosed.
+  bool is_opening(std::string_view topic);  // See EventSender.
+  // Until match_count() is above 0, and then while is_opening(). kInvalid, kTimeout, kClosed.
   Result<void> wait_listener(std::string_view topic, Millis timeout);
 
   // kInvalid, kFull, kClosed. `buffer` is the queue that the callback fills, if there is one. No

@@ -88,7 +88,7 @@ class Links final {
   // Nothing waits for a lane.
   bool idle() const;
   std::vector<NodeId> sending_to() const { return nodes_of(transport_.sending_links()); }
-  std::vector<NodeId> connecting_to() const { return nodes_of(transport_.distant_handshakes(wire::Lane::kControl)); }
+  std::vector<NodeId> connecting_to(wire::Lane lane) const { return nodes_of(transport_.distant_handshakes(lane)); }
   void metrics(MetricList& out) const;
 
  private:

@@ -317,7 +317,8 @@ void Loop::tick() {
   if (!peer_ && now_.mono >= open_again_at_) live_on();
   if (peer_ && now_.mono >= look_at_handshakes_) {
     look_at_handshakes_ = now_.mono + Millis{500};
-    for (const NodeId& node : links_->connecting_to()) peer_->on_connecting(now_, node);
+    for (const NodeId& node : links_->connecting_to(wire::Lane::kControl)) peer_->on_connecting(now_, node);
+    peer_->set_connecting_data_lanes(links_->connecting_to(wire::Lane::kData));
     if (peer_->awaits_first_answer()) peer_->set_time_to_connect(time_to_connect());
   }
   if (peer_ && now_.mono >= peer_->next_timer(now_)) peer_->tick(now_);

@@ -92,6 +92,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler,
                                                   bool one_thread);
+  void shorten_drain(MonoTime drained_by) { drain_limit_ = std::min(drain_limit_.load(), drained_by); }
   std::vector<std::string> abandoned_jobs();  // See setup.h.
   void warn_of_unprotected_authority();       // See setup.h.
   void stop_consumer(std::uint64_t key, std::size_t patterns);
@@ -171,7 +172,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::mutex closer_mutex_;
   bool is_closing_ = false;  // guarded by closer_mutex_
   std::thread closer_;       // The thread of close_async(). Guarded by closer_mutex_.
-  std::atomic<MonoTime> drain_limit_{kNever};  // Set by a close() that follows close_async().
+  std::atomic<MonoTime> drain_limit_{kNever};  // Set while another thread closes the node.
   std::mutex close_mutex_;
   std::mutex shut_down_mutex_;
   bool closed_ = false;  // guarded by shut_down_mutex_

@@ -48,10 +48,9 @@ std::vector<transport::Endpoint> seeds_of(const NodeOptions& options) {
   return seeds;
 }
 
-// Whether the node would be a plain node on loopback only because that is the default.
-bool is_plain_by_default(const NodeOptions& options) {
-  if (options.leaf || options.insecure || options.lan || names_credential(options.credential))
-    return false;
+// Whether the node would stay on loopback only because that is the default.
+bool stays_on_loopback(const NodeOptions& options) {
+  if (options.leaf || options.insecure || options.lan) return false;
   if (options.listen.empty()) return true;
   const auto listen = transport::parse_address(options.listen);
   return listen && listen->is_loopback();
@@ -93,9 +92,12 @@ std::string host_to_listen_on(const transport::Endpoint& seed, const Greeting& g
 
 FollowedSeed follow_secure_seed(NodeOptions& options) {
   const auto seeds = seeds_of(options);
-  if (seeds.empty() || !is_plain_by_default(options)) return {};
-  const auto own = protect_client({});
-  if (!own || !own->security.credential || own->credential_path.empty() ||
+  if (seeds.empty() || !stays_on_loopback(options)) return {};
+  // A node with a named credential is secure already, and can reach the seeds of its own machine.
+  const bool is_named = names_credential(options.credential);
+  if (is_named && std::ranges::all_of(seeds, is_on_this_machine)) return {};
+  const auto own = protect_client({.credential = options.credential});
+  if (!own || !own->security.credential || (!is_named && own->credential_path.empty()) ||
       !check_node_role(own->security.credential->certificate))
     return {};
   const auto seed = find_deciding_seed(seeds, own->security);
@@ -114,8 +116,10 @@ FollowedSeed follow_secure_seed(NodeOptions& options) {
                             "this node listens only on loopback, so it cannot join the node at " +
                                 seed->at.text() + "; start it with --lan (Python: lan=True)"}};
   }
-  options.credential = own->credential_path.string();
-  options.migrate |= mode == trust::Mode::kSecureMigrating;
+  if (!is_named) {
+    options.credential = own->credential_path.string();
+    options.migrate |= mode == trust::Mode::kSecureMigrating;
+  }
   const transport::Endpoint listen{host_to_listen_on(seed->at, *seed->greeting), 0};
   if (!options.listen.empty() || listen.is_loopback()) return {};
   options.listen = listen.text();

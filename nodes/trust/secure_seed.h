@@ -2,7 +2,7 @@
 // listens where that node can reach it. A plain node on loopback, which is the default, would stay
 // alone. docs/reference/security.md has the rules.
 //
-// Any thread. follow_secure_seed() blocks only on a paired machine, and for 3 s at most.
+// Any thread. follow_secure_seed() blocks only if there is a credential, and for 3 s at most.
 #pragma once
 
 #include <optional>

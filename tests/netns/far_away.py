@@ -37,6 +37,9 @@ def far_away(site: Site, secure: bool) -> None:
         worker.stop()
         advice = {"member.join_failed", "leaf.join_failed", "leaf.store_unreachable"}
         assert not [line for line in worker.events["log"] if line["code"] in advice], worker.events
+        assert not [line for line in store.events["log"] if "firewall" in line["text"]], (
+            store.events
+        )
     far = others[0]
     far.run("job", "add", "other", "--node", near.endpoint)
     far.run("members", "--node", f"tcp://{near.address}:1,{near.endpoint}")
@@ -52,7 +55,7 @@ def first_events(site: Site) -> None:
     near.run("keygen", "far", "--output", str(credential))
     prefix = far.prefix(HEADRACE_CREDENTIAL=credential)
     near.daemon("--no-beacon")
-    subscriber = near.start("subscriber", "sub", "news", "--count", "2")
+    subscriber = near.start("subscriber", "sub", "news", "--count", "3")
     done = run_script(
         f"""
         import headrace, logging
@@ -60,6 +63,7 @@ def first_events(site: Site) -> None:
         node = headrace.Node(listen="tcp://*:7420", join="{near.endpoint}")
         headrace.connect("{near.endpoint}").publish("news")
         node.wait_listener("news", timeout=90)
+        assert node.publish("news").dropped == 0
         node.publish("news", payload=bytes(1_000_000))
         node.close(90)
         """,

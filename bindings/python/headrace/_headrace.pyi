@@ -593,8 +593,6 @@ class Node:
     def match_count(self, topic: str) -> int:
         """Returns the number of nodes that an event at `topic` may go to."""
 
+    def _is_opening(self, topic: str, /) -> bool: ...
     def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until this node knows a registration or subscription for `topic`.
-
-        A new registration takes a moment to reach other nodes.
-        """
+        """Waits until a registration or subscription for `topic` is known and reachable."""

@@ -58,6 +58,8 @@ class Relay:
         order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> None:
+        if not isinstance(node, Node):
+            raise TypeError(f"node: a relay needs a headrace.Node, not {type(node).__name__}")
         new_connection = to_connect(connect, password_file)
         self._relay = _native._make_relay(
             node, table, batch, lease, keep_sent, no_destination, order

@@ -51,7 +51,8 @@ Reachability::Step Reachability::on_period(WindowSender& sender, const Facts& fa
 
   const bool answers = facts.silence < kAnswersWithin;
   const wire::ItemId passed{sender.session(), sender.passed()};
-  if (!sender.awaits_arrival() || passed != passed_) {
+  // Over a long link, the handshake alone takes as long as a job may.
+  if (!sender.awaits_arrival() || passed != passed_ || facts.is_connecting) {
     undelivered_ = 0;
   } else if (answers) {
     ++undelivered_;

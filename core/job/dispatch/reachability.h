@@ -45,8 +45,8 @@ class Reachability final {
   struct Facts {
     Nanos silence{};  // Since the consumer's last message.
     Millis lease{};
-    std::size_t bytes = 0;  // Of the large jobs that have not arrived.
-    bool suspect = false;   // As in Contact.
+    std::size_t bytes = 0;                        // Of the large jobs that have not arrived.
+    bool suspect = false, is_connecting = false;  // As in Contact.
   };
 
   void on_heard() { unanswered_ = 0; }

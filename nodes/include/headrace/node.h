@@ -326,7 +326,8 @@ class Node {
   std::size_t match_count(std::string_view topic) const;
 
   // Blocks until match_count(topic) is above 0. Call it before the first publish(), because a new
-  // registration needs a moment to reach the other nodes.
+  // registration needs a moment to reach the other nodes. Within `timeout`, the call then waits for
+  // up to 15 s until a listener's node accepts events.
   Result<void> wait_listener(std::string_view topic, Millis timeout = Millis{5000}) const;
   std::vector<RegistrationInfo> registrations() const;  // This node's registrations, sorted by ID.
   // Returns the known members of the cluster: this node, the others, and recently departed nodes.

@@ -179,15 +179,32 @@ def relay(end: Machine, seconds: int, *lines: str) -> CompletedProcess[str]:
 
 
 def test_a_relay_keeps_its_lease_and_sends_a_long_batch_once(link: Link) -> None:
-    relay(
+    done = relay(
         link[1],
-        6,
+        7,
         "standby = second.relay('sqlite:shop.db', lease=2)",
         "holders = {holder()}",
         "while pending(): holders.add(holder()); time.sleep(0.05)",
         "assert len(holders) == 1",
     )
-    assert 6 * BYTES_PER_SECOND < sent_bytes(link[1]) < 9 * BYTES_PER_SECOND
+    assert 7 * BYTES_PER_SECOND < sent_bytes(link[1]) < 10 * BYTES_PER_SECOND
+    assert "relays nothing" not in done.stderr and "has waited" not in done.stderr, done.stderr
+
+
+def test_a_program_exits_soon_after_ctrl_c_in_close(link: Link) -> None:
+    link[0].start("subscriber", "sub", "scan")
+    done = python(
+        link[1],
+        "import os, signal, threading",
+        f"node = headrace.Node(join='{STORE}', listen='tcp://*:7430', lan=True)",
+        "node.wait_listener('scan', 30)",
+        f"node.publish('scan', payload=bytes({100 * BYTES_PER_SECOND}))",
+        "threading.Timer(1, os.kill, (os.getpid(), signal.SIGINT)).start()",
+        "try: node.close(200)",
+        "except KeyboardInterrupt: pass",
+    )
+    assert "are unconfirmed" in done.stderr and "callback" not in done.stderr, done.stderr
+    assert sent_bytes(link[1]) < 30 * BYTES_PER_SECOND
 
 
 def test_a_relay_stops_in_the_middle_of_a_long_batch_and_says_so(link: Link) -> None:

@@ -124,6 +124,13 @@ def test_a_node_with_a_secure_seed_joins_it(machines, listen):
     assert node.log() == ""
 
 
+def test_a_node_with_a_named_credential_joins_its_seed_too(machines):
+    first, second = machines
+    first.daemon("anvil", "--lan")
+    start_node(second, join="10.93.0.1", credential=str(keygen(first.home(), "named"))).line()
+    first.runs_a_job("work", "--node", STORE)
+
+
 def test_a_node_joins_a_seed_that_starts_later(machines):
     first, second = machines
     second.run(*invite(first))

@@ -24,6 +24,7 @@ from ._wakeups import TIME_SLICE, Wakeup
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+_WINDOW_OPENS_WITHIN = 15.0  # timers::kWindowOpensWithin
 _Handler = Callable[[Event], object]
 _Decorated = TypeVar("_Decorated", bound=_Handler)
 
@@ -215,14 +216,18 @@ class NodeEvents(_Events):
     evaluator = forwarded(_headrace.Node.evaluator)
 
     async def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until this node knows a registration or subscription for `topic`."""
+        """Waits until a registration or subscription for `topic` is known and reachable."""
         deadline = Deadline(timeout)
         while True:
             try:
-                return self._sync.wait_listener(topic, 0)
+                self._sync.wait_listener(topic, 0)
+                break
             except Timeout:
                 if not await deadline.pause():
                     raise
+        opening = Deadline(min(deadline.left(), _WINDOW_OPENS_WITHIN))
+        while self._sync._is_opening(topic) and await opening.pause():
+            continue
 
     async def register(
         self, topic: str, fn: _Handler, **options: Unpack[RegisterOptions]

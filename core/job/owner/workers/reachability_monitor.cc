@@ -66,10 +66,12 @@ void ReachabilityMonitor::check(Turn& turn) {
 }
 
 void ReachabilityMonitor::check(Turn& turn, Window& window) {
-  const bool suspect =
-      window.reach.status() >= ReachStatus::kAnswerLate && contact(window.key.node).suspect;
+  const auto status = window.reach.status();
+  const Contact consumer = status == ReachStatus::kGood ? Contact{} : contact(window.key.node);
+  const bool suspect = status >= ReachStatus::kAnswerLate && consumer.suspect;
   const auto step = window.reach.on_period(
-      window.sender, {turn.mono - window.heard, window.lease, window.bytes, suspect});
+      window.sender,
+      {turn.mono - window.heard, window.lease, window.bytes, suspect, consumer.is_connecting});
   dispatcher_.changed(window);
   if (step == Reachability::Step::kWriteOff) {
     send_of_window(turn, window, wire::Lane::kControl, wire::Kind::kMark, window.sender.mark());
