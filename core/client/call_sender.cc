@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/base/reason.h"
+#include "core/call/large_add.h"
 #include "core/call/wait_rounds.h"
 #include "core/client/repeat_rules.h"
 #include "headrace/limits/clients.h"
@@ -49,6 +50,8 @@ Result<Begun> CallSender::begin(MonoTime now, Request&& request, std::size_t byt
   if (node().online) {
     const Greeting& greeting = node().greeting;
     if (auto known = check_supported(greeting, request.call); !known) return fail(known.error());
+    if (request.is_large_add && !supports(greeting.level(), Feature::kLargeAdds))
+      return fail(call::too_large_for(greeting.name));
     if (AddBatch::is_joinable(request) && supports(greeting.level(), Feature::kJoinedAdds))
       return join(now, std::move(request), bytes);
   }
@@ -129,7 +132,8 @@ void CallSender::send(std::uint64_t number, OpenCall& call) {
   // So the owner must look for the IDs even at the first try.
   const bool may_come_late =
       node().has_fallbacks() && greeting.owner != greeting.id && call::adds(call.request.call);
-  call.lane = frames_.write(number, call.request.call, sent_before || may_come_late);
+  call.lane = frames_.write(number, call.request.call, sent_before || may_come_late,
+                            call.request.is_large_add);
   call.copy = ++copies_;
   ++call.open_copies;
 }

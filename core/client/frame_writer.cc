@@ -2,19 +2,28 @@
 
 #include <utility>
 
+#include "core/call/large_add.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::client {
 
-wire::Lane FrameWriter::write(std::uint64_t number, call::Any& call, bool repeat) {
+wire::Lane FrameWriter::write(std::uint64_t number, call::Any& call, bool repeat,
+                              bool is_large_add) {
   message_.clear();
-  encode(message_, number, call, repeat, [this](BytesView payload) {
+  const call::Cut cut = [this](BytesView payload) {
     wire::cut_blob(++last_blob_, payload, limits::kChunkBytes,
                    [this](const Bytes& piece) { lane(wire::Lane::kData).append(piece); });
     return last_blob_;
-  });
+  };
+  if (is_large_add) {
+    auto& add = std::get<call::AddJobs>(call);
+    add.repeat = add.repeat || repeat;
+    encode_large_add(message_, number, add, cut);
+  } else {
+    encode(message_, number, call, repeat, cut);
+  }
   const auto which = lane_of(call, message_);
   lane(which).append(message_);
   return which;

@@ -12,7 +12,8 @@ namespace headrace::client {
 class FrameWriter final {
  public:
   // Returns the lane that carries the call. Large payloads go ahead of the call, in pieces.
-  wire::Lane write(std::uint64_t number, call::Any& call, bool repeat = false);
+  wire::Lane write(std::uint64_t number, call::Any& call, bool repeat = false,
+                   bool is_large_add = false);
   // A hello names no receiver, so that whichever node is at the endpoint answers it.
   void write_hello(std::uint64_t number, call::Hello hello);
   void write_alive();

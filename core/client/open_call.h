@@ -26,6 +26,7 @@ struct Request {
   bool in_rounds = false;  // The call is a WaitJob that is repeated until the job has finished.
   MonoTime rounds_until = kNever;  // The first answer after this time ends such a call.
   bool joins = false;  // An add may share its call with others, because nobody will cancel it.
+  bool is_large_add = false;  // The add is too large for one message. See core/call/large_add.h.
 
   // Whether a second copy of the call does no harm.
   bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }

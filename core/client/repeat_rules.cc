@@ -1,5 +1,7 @@
 #include "core/client/repeat_rules.h"
 
+#include "core/call/large_add.h"
+
 namespace headrace::client {
 namespace {
 
@@ -73,9 +75,13 @@ void fail_unsupported(CallTable& calls, bool online, const Greeting& next, Compl
   calls.fail_if(
       [&](std::uint64_t, const OpenCall& call) -> std::optional<Error> {
         const call::Need* need = call::need_of(call.request.call);
-        if (need == nullptr || supports(next.level(), need->feature)) return std::nullopt;
-        const auto why = call::needs_upgrade(next.name, next.level(), *need);
-        return call.sent ? call.error(online, why.message) : why;
+        std::optional<Error> why;
+        if (need != nullptr && !supports(next.level(), need->feature)) {
+          why = call::needs_upgrade(next.name, next.level(), *need);
+        } else if (call.request.is_large_add && !supports(next.level(), Feature::kLargeAdds)) {
+          why = call::too_large_for(next.name);
+        }
+        return why && call.sent ? call.error(online, why->message) : why;
       },
       out);
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "core/base/reason.h"
 #include "core/base/timers/calls.h"
 #include "core/router/caller_identity.h"
 #include "headrace/limits/messages.h"
@@ -63,13 +62,6 @@ bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes) {
     return true;
   // This close to the limit, the estimate cannot decide.
   return encoded_bytes(add) + kCallBytes + wrapper_bytes > wire::kMessageBytes;
-}
-
-Result<void> check_client_batch(const call::AddJobs& add) {
-  if (!needs_parts(add)) return {};
-  return fail(Code::kInvalid, Reason::kBatchTooLarge,
-              "the batch is too large for a client: the limit is 2 MiB plus eight large "
-              "payloads; add fewer jobs per call, or add them through a Node");
 }
 
 call::AddPart part_of(const call::AddJobs& add, std::size_t first) {

@@ -17,8 +17,6 @@ namespace headrace {
 
 // `wrapper_bytes` is the size of what is sent around the call.
 bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes = 0);
-// A client cannot send an add in parts, so such an add fails with kInvalid.
-Result<void> check_client_batch(const call::AddJobs& add);
 call::AddPart part_of(const call::AddJobs& add, std::size_t first);
 // The answer to a part while `count` jobs of the add have arrived, and the answer to the last part.
 Bytes part_answer(std::size_t count);

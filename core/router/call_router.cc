@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/call/job/info_codec.h"
 #include "core/call/joined_adds.h"
+#include "core/call/large_add.h"
 #include "core/router/add_parts.h"
 #include "core/router/authorize.h"
 #include "core/router/lookup_hint.h"
@@ -153,7 +154,8 @@ bool CallRouter::on_call_on_behalf(Caller caller, wire::Reader& in, const Bytes&
 }
 
 bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source) {
-  if (!call::is_call(kind) && kind != wire::Kind::kCancelCall) return false;
+  const bool is_large_add = kind == wire::Kind::kLargeAdd && caller.kind == Caller::Kind::kClient;
+  if (!call::is_call(kind) && kind != wire::Kind::kCancelCall && !is_large_add) return false;
   caller.call = in.u64();
   if (!in.ok()) return true;
   const auto asked = pending_calls_.repeated(caller);
@@ -168,11 +170,12 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
     reply(caller, fail(*why));
     return true;
   }
-  auto call = call::decode(in, kind, [&](std::uint64_t blob) {
+  const call::Join join = [&](std::uint64_t blob) {
     // The pieces of such a caller were dropped. An empty payload lets the call get its refusal.
     if (!may_send_payloads(caller.identity)) return std::optional(Bytes{});
     return payloads_.take(source, {{}, blob});
-  });
+  };
+  auto call = is_large_add ? call::decode_large_add(in, join) : call::decode(in, kind, join);
   if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
   if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
   if (call::adds(*call) && !has_room_for_adds())

@@ -11,8 +11,7 @@
 namespace headrace {
 namespace {
 
-constexpr std::size_t kBlobBytes =
-    std::max(4 * limits::kJobPayloadBytes, limits::kEventPayloadBytes);
+constexpr std::size_t kBlobBytes = std::max(4 * limits::kJobPayloadBytes, wire::kMostBlobBytes);
 constexpr std::size_t kBlobSources = 64;  // all together at most 64 times that: see add_piece
 constexpr std::size_t kAllBlobBytes = 256 << 20;
 

@@ -58,7 +58,8 @@ class Encoder final {
     if (out_.bytes.size() + more <= most_) return true;
     if (most_ == limits::kParamsBytes) reason_ = Reason::kParamsTooLarge;
     return refuse("more than " + std::to_string(most_) + " bytes in all; " +
-                  (most_ > limits::kParamsBytes ? "store large data elsewhere and send its location"
+                  (most_ > limits::kParamsBytes ? "store large data elsewhere and send its location, "
+                                                  "as in \"Large data\" in docs/guides/tasks.md"
                                                 : "put large data in the payload"));
   }
   bool enter(std::size_t elements) {

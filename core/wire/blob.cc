@@ -19,8 +19,8 @@ void encode(Bytes& bytes, const BlobPiece& piece) {
 
 bool decode(Reader& in, BlobPiece& piece) {
   piece.blob = in.u64();
-  piece.offset = in.u64(limits::kEventPayloadBytes);
-  piece.total = in.u64(limits::kEventPayloadBytes);
+  piece.offset = in.u64(kMostBlobBytes);
+  piece.total = in.u64(kMostBlobBytes);
   piece.bytes = in.bin(limits::kChunkBytes);
   if (piece.blob == 0 || piece.bytes.empty() || piece.offset + piece.bytes.size() > piece.total) {
     in.fail();

@@ -12,6 +12,8 @@
 
 namespace headrace::wire {
 
+inline constexpr std::size_t kMostBlobBytes = 72 << 20;  // A maximal event, or a client's large add.
+
 struct BlobPiece {
   std::uint64_t blob = 0;  // unique among those of one sender's life; never 0
   std::uint64_t offset = 0;

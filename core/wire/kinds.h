@@ -88,6 +88,7 @@ enum class Kind : std::uint8_t {
   kCallOnBehalf = 200,  // a forwarded call with the identity of its caller: core/router/caller_identity.h
   kCancelCall = 201,
   kClientWarning = 202,
+  kLargeAdd = 203,  // An add of a client that is too large for one message: core/call/large_add.h
 
   // Shared records, between nodes with a store.
   kSettingDigest = 120,      // control

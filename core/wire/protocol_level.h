@@ -68,6 +68,7 @@ enum class Feature : std::uint8_t {
   kOwedWork = 6,  // A host declares its earlier work to its replica set, which waits for that work.
   kMovedHistory = 6,  // An owner takes all retained jobs of a retiring store, with their results.
   kNamesakes = 6,     // A store wants to know of offline stores with its name or address.
+  kLargeAdds = 6,     // A node takes a client's add that is too large for one message.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

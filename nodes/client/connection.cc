@@ -11,6 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/base/reason.h"
+#include "core/call/large_add.h"
 #include "core/router/add_parts.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/threads/interrupt.h"
@@ -121,8 +122,9 @@ Result<void> Connection::call(Request request) {
 
 Result<std::optional<Begun>> Connection::begin(Request request, MonoTime room_deadline) {
   if (!is_ours()) return fail(parents());
-  if (const auto* add = std::get_if<call::AddJobs>(&request.call)) {
-    if (auto fits = check_client_batch(*add); !fits) return fail(fits.error());
+  if (const auto* add = std::get_if<call::AddJobs>(&request.call); add != nullptr && needs_parts(*add)) {
+    if (auto fits = call::check_client_batch(*add); !fits) return fail(fits.error());
+    request.is_large_add = true;
   }
   const auto bytes = call::bytes_of(request.call);
   std::unique_lock lock(mutex_);

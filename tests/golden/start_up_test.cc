@@ -1,4 +1,5 @@
 // The bytes by which nodes tell each other whether their shared records are up to date.
+#include "core/call/large_add.h"
 #include "core/context/node_advert.h"
 #include "core/engine/namesake_watch.h"
 #include "core/router/caller_identity.h"
@@ -35,6 +36,25 @@ TEST_CASE("A warning for a client has the bytes of the specification") {
   ClientWarning read;
   REQUIRE(decode(in, read));
   CHECK((read.subscription == 8 && read.text == "no"));
+}
+
+TEST_CASE("A large add has the bytes of the specification") {
+  call::AddJobs add{.jobs = {{.id = kJob, .topic = "a", .payload = Bytes(300'000, 'p')}}};
+  Bytes message, pieces;
+  call::encode_large_add(message, 5, add, [&](BytesView whole) {
+    pieces = whole;
+    return std::uint64_t{9};
+  });
+  CHECK(message == golden("large_add"));
+  for (const std::size_t missing : {0U, 1U}) {
+    auto in = behind("large_add");
+    in.u64();
+    const auto read = call::decode_large_add(in, [&](std::uint64_t) {
+      return std::optional(pieces.substr(0, pieces.size() - missing));
+    });
+    REQUIRE((read.has_value() == (missing == 0) && in.ok() == (missing == 0)));
+    if (read) CHECK(std::get<call::AddJobs>(*read).jobs.at(0).payload == add.jobs[0].payload);
+  }
 }
 
 TEST_CASE("The report of a namesake has the bytes of the specification") {

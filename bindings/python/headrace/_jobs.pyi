@@ -285,7 +285,7 @@ class Jobs:
     ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none.
 
-        Through a client, the jobs must fit into 2 MiB, apart from eight payloads above 256 KiB.
+        Through a client, the jobs can have 64 MiB in total.
         """
 
     def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0) -> JobHandle:

@@ -6,7 +6,7 @@
 #include "bindings/python/jobs/workflows.h"
 #include "core/base/reason.h"
 #include "core/call/job/argument_limit.h"
-#include "core/router/add_parts.h"
+#include "core/call/large_add.h"
 #include "core/value/value_codec.h"
 #include "nodes/handlers/run_updates.h"
 
@@ -46,7 +46,7 @@ void check_result_value(py::handle result) {
 void check_jobs_to_add(const py::list& jobs, bool is_client) {
   call::AddJobs add;
   for (const auto job : jobs) add.jobs.push_back(take(to_new_job(to_spec(job))));
-  if (is_client) take(check_client_batch(add));
+  if (is_client) take(call::check_client_batch(add));
 }
 
 std::unique_ptr<runtime::RunUpdates> make_run_checks(py::handle kept) {

@@ -150,8 +150,7 @@ class Client {
     bool existed = false;  // See JobHandle::existed().
   };
 
-  // Adds all jobs or none. They must fit into one message of 2 MiB, not counting up to eight
-  // payloads that are larger than 256 KiB. Otherwise the call fails with kInvalid.
+  // Adds all jobs or none. kInvalid: there are more than 100,000 jobs, or they exceed 64 MiB.
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
   // Like Jobs::add_workflow(). The entry describes the root.
   Result<AddedJob> add_workflow(Workflow workflow, Millis timeout = Millis{30000});

@@ -49,9 +49,28 @@ def test_jobs_are_found_and_changed(client):
 
 
 def test_a_batch_beyond_the_limit_is_refused_whole(client):
-    with pytest.raises(headrace.Invalid, match="too large for a client"):
-        client.jobs.add_many([{"topic": "large", "payload": bytes(200_000)}] * 20)
+    with pytest.raises(headrace.Invalid, match=r"the 5 jobs have 76 MiB, .* is 64 MiB"):
+        client.jobs.add_many([{"topic": "large", "payload": bytes(15 << 20)}] * 5)
     assert client.jobs.count(topic="large") == 0
+
+
+@pytest.mark.parametrize(
+    ("count", "size"),
+    [
+        (20, 300_000),
+        pytest.param(4, 16 << 20, marks=pytest.mark.slow),
+        pytest.param(100_000, 660, marks=pytest.mark.regular),
+    ],
+)
+@pytest.mark.parametrize("is_forwarded", [False, True])
+def test_a_batch_may_have_64_mib_of_any_jobs(pair, count, size, is_forwarded):
+    with headrace.connect(pair[is_forwarded].endpoint) as client:
+        first = client.jobs.add("large", unique="one")
+        batch = [{"topic": "large", "payload": bytes(size)}] * (count - 1)
+        *added, again = client.jobs.add_many([*batch, batch[0] | {"unique": "one"}], timeout=None)
+        assert (again.id, again.existed) == (first.id, True)
+        assert client.jobs.count(topic="large") == count
+        assert client.jobs.payload(added[-1].id) == bytes(size)
 
 
 def test_queues_schedules_and_settings_belong_to_the_cluster(client, worker):

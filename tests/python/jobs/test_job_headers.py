@@ -83,12 +83,12 @@ def test_the_largest_headers_arrive_and_others_are_refused(pair):
             joined.jobs.add("work", headers=headers)
 
 
-def test_a_batch_of_a_client_is_limited_by_its_size_on_the_wire(node):
-    job = {"topic": "work", "headers": {"traceparent": PARENT}}
+def test_headers_count_towards_the_limit_of_a_clients_batch(node):
+    job = {"topic": "work", "headers": {"baggage": "x" * 10_000}}
     with headrace.connect(node.endpoint) as client:
-        assert len(client.jobs.add_many([job] * 10_000, timeout=DEADLINE)) == 10_000
-        with pytest.raises(headrace.Invalid, match="too large for a client"):
-            client.jobs.add_many([job] * 20_000)
+        assert len(client.jobs.add_many([job] * 300, timeout=DEADLINE)) == 300
+        with pytest.raises(headrace.Invalid, match="batch is 64 MiB"):
+            client.jobs.add_many([job] * 7_000)
 
 
 def test_a_trace_continues_through_shell_commands(node):

@@ -114,14 +114,14 @@ def test_arguments_can_be_as_large_as_results(app, running):
 
 
 @pytest.mark.parametrize("has_node", [True, False])
-def test_a_batch_takes_eight_jobs_whose_arguments_are_below_1_mib(app, node, has_node):
+def test_a_batch_takes_many_jobs_whose_arguments_are_below_1_mib(app, node, has_node):
     echo = app.task(echo_function(Any))
-    values = [{"z": n, "a": bytes(800_000)} for n in range(8)] + [{"z": 8, "a": b""}]
+    values = [{"z": n, "a": bytes(800_000)} for n in range(9)] + [{"z": 9, "a": b""}]
     calls = [(value,) for value in values]
     with nullcontext() if has_node else AppTester():
         jobs = echo.enqueue_many(calls) + asyncio.run(echo.aenqueue_many(calls))
-        with pytest.raises(headrace.Invalid, match="above 256 KiB"):
-            echo.enqueue_many(calls * 2)
+        with pytest.raises(headrace.Invalid, match="is 64 MiB"):
+            echo.enqueue_many(calls * 10)
         with working(app, node) if has_node else nullcontext():
             for job, value in zip(jobs, values * 2, strict=True):
                 assert [*job.result(60).items()] == [*value.items()]
@@ -188,8 +188,8 @@ def test_a_run_has_the_same_limits_everywhere(app, running):
 @pytest.mark.parametrize("context", [nullcontext, AppTester])
 def test_a_large_batch_is_refused_as_a_whole(app, context):
     with context():
-        with pytest.raises(headrace.Invalid, match="exceed 2 MiB"):
-            app.task(echo_function(bytes)).enqueue_many([(bytes(100_000),)] * 30)
+        with pytest.raises(headrace.Invalid, match="have 67 MiB, .* is 64 MiB"):
+            app.task(echo_function(bytes)).enqueue_many([(bytes(100_000),)] * 700)
         assert app.client.jobs.count() == 0
 
 

@@ -393,11 +393,11 @@ def test_a_batch_above_the_limit_of_a_client_is_refused_whole_with_advice(app, n
     def store(text: str) -> None:
         pass
 
-    calls = [("x" * 100_000,)] * 25
-    advice = "these 25 jobs .* none was enqueued; split them"
+    calls = [("x" * 100_000,)] * 700
+    advice = "the 700 jobs have 67 MiB, .* no job was added; split"
     with pytest.raises(headrace.Invalid, match=advice):
         store.enqueue_many(calls)
     with pytest.raises(headrace.Invalid, match=advice):
         asyncio.run(store.aenqueue_many(calls))
     assert not node.jobs.find()
-    assert len(store.enqueue_many([("a small argument",)] * 20_000)) == 20_000
+    assert len(store.enqueue_many([("x" * 300,)] * 10_000)) == 10_000

@@ -151,7 +151,7 @@ def test_a_large_argument_is_not_told_to_use_a_payload(app, node, db, route):
 
     @app.task(max_attempts=1)
     def enqueue() -> None:
-        message = r"arguments of .*double: price: more than .* send its location$"
+        message = r"arguments of .*double: price: more than .* send its location, as in [^;]*md$"
         for call in lambda: task.enqueue(*large), lambda: task.enqueue_many([large]):
             with pytest.raises(headrace.Invalid, match=message):
                 call()

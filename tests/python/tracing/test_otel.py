@@ -193,11 +193,11 @@ def test_tracing_keeps_the_callers_context_and_never_fails_an_add(tracer, idle, 
         assert set(stored({"a": "x" * 15_000})) == {"a", "traceparent"}
         assert set(stored({"a": "x" * 16_378})) == {"a"}
         assert len(stored({str(n): "" for n in range(64)})) == 64
-        jobs = idle.enqueue_many([()] * 1500)  # With the baggage, the jobs would exceed 2 MiB.
+        jobs = idle.enqueue_many([()] * 33_000)  # With the baggage, the jobs would exceed 64 MiB.
         assert node.jobs.get(jobs[-1].id).headers == {} and "begin new traces" in caplog.text
     finally:
         context.detach(token)
-    assert node.jobs.count() == 1505
+    assert node.jobs.count() == 33_005
 
 
 def test_a_workflow_that_fits_only_without_its_trace_is_added(tracer, idle, node, caplog):

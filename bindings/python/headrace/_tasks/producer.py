@@ -101,9 +101,9 @@ class TaskProducer(Generic[P, R_co]):
         """Adds several jobs in one commit, either all or none.
 
         Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
-        Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
-        with small arguments. A larger batch raises `Invalid`. A running task can enqueue 100,000
-        jobs or 32 MiB in total, and beyond that the call raises `Full`.
+        Outside a worker and without `db=`, a batch can have 100,000 jobs and 64 MiB. A larger batch
+        raises `Invalid`. A running task can enqueue 100,000 jobs or 32 MiB in total, and beyond
+        that the call raises `Full`.
         """
         encoded = self._encoder.encode_many(calls)
         jobs = self._route(self._db, self._now).add_many(self.topic, encoded)

@@ -96,16 +96,14 @@ class DirectRoute(Route):
 
 
 def smaller_batch(topic: str, calls: list[Call], error: Invalid) -> list[Call]:
-    """Returns a refused batch with its large arguments in payloads, or raises the error."""
+    """Returns a refused batch with its large arguments in payloads, or raises the error.
+
+    A node of release 0.5 has more room for payloads than for parameters.
+    """
     if reason_of(error) == BATCH_TOO_LARGE:
         if (packed := [pack_for_batch(topic, call) for call in calls]) != calls:
             return packed
-        # The client's advice about payloads and nodes does not apply to tasks.
-        error.args = (
-            f"cannot enqueue these {len(calls)} jobs in one commit, because they exceed 2 MiB with "
-            "their arguments, or have too many arguments above 256 KiB; none was enqueued; split "
-            "them over several calls of enqueue_many(), or call enqueue() for each job",
-        )
+        error.args = (f"cannot enqueue {topic}: {error}",)
     raise error
 
 

@@ -8,6 +8,10 @@ namespace headrace::limits {
 // The unanswered calls of one client: the adds of an eighth of a second.
 inline constexpr std::size_t kClientCalls = 16'384;
 inline constexpr std::size_t kJoinedAdds = 256;  // Single adds that travel as one call.
+// The topics, parameters, payloads and options of the jobs in one add. The slack lets four maximal
+// payloads fit with their topics.
+inline constexpr std::size_t kClientBatchBytes = 64 << 20;
+inline constexpr std::size_t kClientBatchSlack = 64 << 10;
 // The payloads of kClientCalls. One payload always fits.
 inline constexpr std::size_t kClientCallBytes = 64 << 20;
 inline constexpr std::size_t kClientSubscriptions = 4'096;  // Per client.
