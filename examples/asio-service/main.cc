@@ -1,5 +1,5 @@
 // An order service on Asio's coroutines. One thread serves all orders, and never blocks.
-#include <headrace/asio.h>
+#include <headrace/asio_task.h>
 #include <headrace/typed.h>
 
 #include <boost/asio/co_spawn.hpp>
@@ -18,7 +18,15 @@ struct Order {
 constexpr auto headrace_fields(const Order*) {
   return std::tuple{hr::field("item", &Order::item), hr::field("count", &Order::count)};
 }
-constexpr hr::Task<Order, int> kInvoice{"shop.invoice"};
+constexpr hr::Task<Order, int> kPrice{"shop.price"}, kInvoice{"shop.invoice"};
+
+// The handler of a task. While it waits for the price, the thread serves other work.
+boost::asio::awaitable<int> invoice(hr::Node& node, Order order) {
+  const auto spec = kPrice.bind(order);
+  const auto job = co_await hr::asio::async_add(node, spec, use_awaitable);
+  const auto price = co_await hr::asio::async_result(kPrice, job.value(), use_awaitable);
+  co_return price.value() * order.count;
+}
 
 boost::asio::awaitable<void> serve(hr::Node& node, const hr::Subscription& orders) {
   for (int served = 0; served < 2; ++served) {
@@ -32,8 +40,8 @@ boost::asio::awaitable<void> serve(hr::Node& node, const hr::Subscription& order
     }
     const auto spec = kInvoice.bind(order);
     const auto job = co_await hr::asio::async_add(node, spec, use_awaitable);
-    const auto total = co_await hr::asio::async_result(job.value(), 30s, use_awaitable);
-    std::cout << order.item << ": " << hr::unpack<int>(total.value()).value() << " cents\n";
+    const auto total = co_await hr::asio::async_result(kInvoice, job.value(), 30s, use_awaitable);
+    std::cout << order.item << ": " << total.value() << " cents\n";
   }
   (co_await hr::asio::async_close(node, 5s, use_awaitable)).value();
 }
@@ -44,13 +52,15 @@ int main() try {
 
   // The warehouse, the worker and the customers could be other programs.
   const auto answer = [](const hr::Event& question) { question.reply({{"left", 5}}).value(); };
-  const auto price = [](const Order& order) { return 250 * order.count; };
+  const auto price = [](const Order&) { return 250; };
   const auto warehouse = node.on("shop.stock", answer).value();
-  const auto worker = kInvoice.consume(node, price).value();
+  const auto worker = kPrice.consume(node, price).value();
   node.publish("shop.order", {{"item", "tea"}, {"count", 3}}).value();
   node.publish("shop.order", {{"item", "cups"}, {"count", 12}}).value();
 
   boost::asio::io_context io;
+  const auto handler = [&node](Order order) { return invoice(node, std::move(order)); };
+  const auto invoices = hr::asio::consume(kInvoice, node, io.get_executor(), handler).value();
   boost::asio::co_spawn(io, serve(node, orders), [](const std::exception_ptr& error) {
     if (error) std::rethrow_exception(error);
   });

@@ -33,8 +33,18 @@ EventType::EventType(std::string name)
 
 Error EventType::mismatch(const Headers& headers) const {
   const auto* found = content_type(headers);
-  return {Code::kInvalid, "expected the content-type '" + name_ + "', found " +
-                              (found != nullptr ? "'" + printable(*found) + "'" : "none")};
+  auto why = "expected the content-type '" + name_ + "', found " +
+             (found != nullptr ? "'" + printable(*found) + "'" : "none");
+  const auto is_raw_form = [](std::string_view raw, const std::string& described) {
+    return raw.starts_with(described + ";size=");
+  };
+  if (found != nullptr && (is_raw_form(*found, name_) || is_raw_form(name_, *found))) {
+    why += is_raw_form(*found, name_) ? "; the publisher sends" : "; this subscriber expects";
+    why +=
+        " the struct as raw bytes, because its compiler found no headrace_fields() for the struct; "
+        "declare that function in the struct's own namespace, before the channel's first use";
+  }
+  return {Code::kInvalid, std::move(why)};
 }
 
 PublishOptions EventType::added_to(PublishOptions options) const {
@@ -54,6 +64,22 @@ Result<Published> EventType::publish(Node& node, std::string_view topic, const P
   const auto encoded = encode(params);
   if (!encoded) return fail(encoded.error());
   return runtime.plane().publish(topic, *encoded, payload, timeout, typed);
+}
+
+Result<Published> EventType::publish(Node& node, std::string_view topic, const ParamSet& params,
+                                     const packing::PayloadArrays& arrays, Millis timeout,
+                                     const PublishOptions& options) const {
+  if (arrays.size() > limits::kEventPayloadBytes) {
+    return fail(Code::kInvalid,
+                "the arrays of the event have " + std::to_string(arrays.size()) +
+                    " bytes, and the limit is 64 MiB; split them over several events");
+  }
+  if (const auto payload = arrays.in_place())
+    return publish(node, topic, params, *payload, timeout, options);
+  auto loan = node.loan(arrays.size());
+  if (!loan) return fail(loan.error());
+  arrays.copy_to(loan->data());
+  return node.publish_loan(topic, params, std::move(*loan), timeout, added_to(options));
 }
 
 }  // namespace headrace::runtime

@@ -27,7 +27,18 @@ tl::unexpected<Error> Path::error(const std::string& why) const {
 Result<const Value::Array*> to_items(const Value& value, std::size_t count) {
   auto array = value.as_array();
   if (!array || (*array)->size() == count) return array;
-  return fail(Code::kInvalid, expected_instead(std::to_string(count) + " items", (*array)->size()));
+  return fail(Code::kInvalid, wrong_count(count, (*array)->size()));
+}
+
+std::string wrong_count(std::size_t expected, std::size_t found) {
+  return expected_instead(std::to_string(expected) + " items", found);
+}
+
+Result<Blob> to_blob(const Value& value, const Path& path) {
+  if (value.type() != Value::Type::kArray && !is_array_form(value))
+    return path.check(value.as<Blob>());
+  return read_items<std::vector<std::uint8_t>, std::uint8_t>(value, path)
+      .map([](const auto& bytes) { return Blob{Bytes(bytes.begin(), bytes.end())}; });
 }
 
 Result<float> to_float(const Value& value) {

@@ -85,6 +85,10 @@ std::stop_token stop_token(RunningJob& job) {
 
 namespace runtime {
 
+std::size_t UntypedTask::argument_limit(const JobSpec& spec) {
+  return spec.payload.empty() ? kArgumentBytes : limits::kParamsBytes;
+}
+
 JobSpec UntypedTask::bind(ParamSet arguments, JobSpec spec) const {
   const JobSpec usual;
   spec.topic = topic;

@@ -53,6 +53,7 @@ if(TARGET headrace_database)
   headrace_fuzz(database_row LIBRARIES headrace_database)
   headrace_fuzz(secret_file LIBRARIES headrace_database)
 endif()
+headrace_fuzz(array_form LIBRARIES headrace_node)
 headrace_fuzz(job_options LIBRARIES headrace_core_call)
 # These fuzzers compile the few files that they need, because the command line is one large unit.
 headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/jobs/json_records.cc LIBRARIES headrace_core_call)

@@ -8,11 +8,13 @@ if(NOT HEADRACE_SANITIZE MATCHES "thread")
   list(APPEND sources node_fork_test.cc node_process_test.cc)
 endif()
 # The stream operators of headrace/print.h must come before any assertion of their unit.
-headrace_test(system_node SOURCES typed_test.cc ${sources}
+headrace_test(system_node SOURCES typed_test.cc typed_arrays_test.cc node_deferred_waits_test.cc ${sources}
   LIBRARIES headrace::client headrace::node headrace_test_fault_env
   LABELS system ci TIMEOUT 900 COST 100)
 # A program of its own, because Asio's system threads stay, and would receive the signals of other tests.
 headrace_test(system_asio SOURCES node_asio_test.cc LIBRARIES headrace::client headrace::node LABELS system ci)
+# Boost 1.74 does not detect Clang's coroutines.
+target_compile_definitions(test_system_asio PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.
 if(NOT HEADRACE_SANITIZE)
   set(structure ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)

@@ -1,11 +1,12 @@
 // The operations for Boost.Asio.
 // clang-format off
-#include "headrace/asio.h"  // Comes first, because it includes what Boost 1.74 forgets.
+#include "headrace/asio_task.h"  // Comes first, because it includes what Boost 1.74 forgets.
 // clang-format on
 
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/strand.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <boost/asio/use_future.hpp>
 #if BOOST_VERSION >= 107900
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -118,4 +119,63 @@ TEST_CASE("An io_context that ends before the node destroys its open handlers") 
   CHECK(calls.use_count() == 1);
   must(node.close());
   CHECK(*calls == 0);
+}
+
+namespace {
+
+struct Depth {
+  int depth = 0;
+};
+constexpr auto headrace_fields(const Depth* /*type*/) {
+  return std::tuple{field("depth", &Depth::depth)};
+}
+constexpr Task<Depth, int> kDescend{"lab.descend", {.max_attempts = 1}};
+
+// A negative depth waits for a job that no worker takes.
+boost::asio::awaitable<int> descend(Node& node, Depth args) {
+  if (args.depth == 0) co_return 0;
+  if (args.depth == 99) throw std::runtime_error("too deep");
+  const JobSpec next = args.depth < 0 ? spec("idle") : kDescend.bind({args.depth - 1});
+  const auto job = co_await asio::async_add(node, next, boost::asio::use_awaitable);
+  const auto below = co_await asio::async_result(kDescend, job.value(), boost::asio::use_awaitable);
+  co_return below.value() + 1;
+}
+
+}  // namespace
+
+TEST_CASE("A coroutine runs a task, lends its place, and hands its job back at a shutdown") {
+  headrace::testing::TestNode owner;
+  must(owner.queues().declare("rig", {{"topics", "lab.>"}, {"concurrency", "1"}}, true, kLong));
+  auto node = open_worker(owner);
+  boost::asio::io_context io;
+  const auto handler = [&node](Depth args) { return descend(node, args); };
+  const auto worker = must(asio::consume(kDescend, node, io.get_executor(), handler));
+  const auto loop = std::async(std::launch::async, [&io] { io.run(); });
+
+  CHECK(kDescend.result(must(owner.jobs().add(kDescend.bind({3}))), kLong) == 3);
+  const auto failed = must(must(owner.jobs().add(kDescend.bind({99}))).wait(kLong));
+  CHECK(failed.state == JobState::kGivenUp);
+  CHECK(failed.error == "the handler threw: too deep");
+
+  const auto waiting = must(owner.jobs().add(kDescend.bind({-1})));
+  CHECK(eventually([&] { return !must(owner.jobs().find({.topic = "idle"})).empty(); }));
+  CHECK(node.close(kLong));
+  CHECK(loop.wait_for(kLong) == std::future_status::ready);
+  io.stop();
+  CHECK(must(waiting.info()).state == JobState::kQueued);
+}
+
+TEST_CASE("The execution context of a coroutine may be destroyed before its consumer") {
+  headrace::testing::TestNode node;
+  auto io = std::make_unique<boost::asio::io_context>();
+  const auto handler = [&node](Depth args, RunningJob&) { return descend(node, args); };
+  const auto worker = must(asio::consume(kDescend, node, io->get_executor(), handler));
+  const auto waiting = must(node.jobs().add(kDescend.bind({-1})));
+  CHECK(eventually([&] {
+    io->poll();
+    return !must(node.jobs().find({.topic = "idle"})).empty();
+  }));
+  io.reset();
+  CHECK(eventually([&] { return must(waiting.info()).deliveries > 1; }));
+  CHECK_FALSE(is_terminal(must(waiting.info()).state));
 }

@@ -1,5 +1,5 @@
 // Asynchronous operations for Boost.Asio 1.74 or later, on a Node or a Client.
-// See docs/guides/cpp-event-loops.md.
+// See docs/guides/cpp-event-loops.md. headrace/asio_task.h adds typed tasks.
 //
 // - Each function takes any completion token, with the signature void(Result<T>), and copies its
 //   arguments. The node or client must exist until the operation has started.
@@ -79,7 +79,7 @@ template <typename Token>
 auto async_result(const JobHandle& job, const Until& until, Token token) {
   return detail::initiate<Value>(
       token, until.stop, [job, until](const auto& done, auto& operation) {
-        return job.try_result(done, until.timeout, operation.stop_token());
+        return operation.awaiting(job).try_result(done, until.timeout, operation.stop_token());
       });
 }
 template <typename Token>
@@ -110,7 +110,7 @@ auto async_next(const Events& events, const Until& until, Token token) {
   auto begin = [buffer = events.buffer(), until](const auto& done,
                                                  auto& operation) -> Result<void> {
     constexpr auto kCancelled = "the wait was cancelled";
-    if (until.stop.stop_requested()) return fail(Code::kClosed, kCancelled);
+    if (operation.stop_token().stop_requested()) return fail(Code::kClosed, kCancelled);
     const auto read = buffer->read(done);
     operation.on_stop([=] { buffer->cancel(read, {Code::kClosed, kCancelled}); });
     if (until.timeout)

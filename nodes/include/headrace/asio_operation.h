@@ -17,15 +17,19 @@
 #if BOOST_VERSION >= 107700
 #include <boost/asio/associated_cancellation_slot.hpp>
 #endif
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <vector>
 
 #include "headrace/jobs.h"
 
 namespace headrace::asio::detail {
+
+class JobCoroutine;
 
 // The execution context owns the open operations, and destroys them at its shutdown, as it does
 // with its own operations. So the context may be destroyed before the node.
@@ -39,6 +43,8 @@ class Operations final : public boost::asio::execution_context::service {
     std::recursive_mutex mutex;
     std::map<std::uint64_t, std::shared_ptr<void>> open;
     std::uint64_t last = 0;
+    // The jobs that run as coroutines, each with the executor of its coroutine.
+    std::vector<std::pair<boost::asio::any_io_executor, std::weak_ptr<JobCoroutine>>> jobs;
   };
 
   explicit Operations(boost::asio::execution_context& context) : service(context) {}
@@ -59,9 +65,56 @@ class Operations final : public boost::asio::execution_context::service {
     decltype(Table::open) abandoned;  // The handlers are destroyed after the lock.
     const std::lock_guard lock(table_->mutex);
     abandoned.swap(table_->open);
+    table_->jobs.clear();
   }
 
   const std::shared_ptr<Table> table_ = std::make_shared<Table>();
+};
+
+// A job whose handler is a coroutine. See headrace/asio_task.h.
+class JobCoroutine final {
+ public:
+  JobCoroutine(std::shared_ptr<Operations::Table> table, RunningJob& job)
+      : table_(std::move(table)), deferred_(job.defer()) {
+    job.on_stop([source = stop_](StopReason) mutable { source.request_stop(); });
+  }
+  // A job is unfinished here only if its execution context has been destroyed.
+  ~JobCoroutine() {
+    deferred_.finish(JobOutcome::hand_back());
+    const std::lock_guard lock(table_->mutex);
+    std::erase_if(table_->jobs, [](const auto& entry) { return entry.second.expired(); });
+  }
+  JobCoroutine(const JobCoroutine&) = delete;
+  JobCoroutine& operator=(const JobCoroutine&) = delete;
+
+  // Returns null unless `executor` is that of a job's coroutine.
+  template <typename Executor>
+  static std::shared_ptr<JobCoroutine> on([[maybe_unused]] const Executor& executor) {
+    if constexpr (std::same_as<Executor, boost::asio::any_io_executor>) {
+      const auto table = Operations::of(executor);
+      const std::lock_guard lock(table->mutex);
+      for (const auto& [own, job] : table->jobs) {
+        if (own == executor) return job.lock();
+      }
+    }
+    return nullptr;
+  }
+
+  const DeferredJob& deferred() const { return deferred_; }
+  std::stop_token stop_token() const { return stop_.get_token(); }
+  void on_wait_closed() {
+    if (deferred_.job().stopping()) has_cancelled_wait_ = true;
+  }
+  void finish(const JobOutcome& outcome) const {
+    const bool is_excused = has_cancelled_wait_ && outcome.end().kind == JobEnd::Kind::kFail;
+    deferred_.finish(is_excused ? JobOutcome::hand_back() : outcome);
+  }
+
+ private:
+  const std::shared_ptr<Operations::Table> table_;
+  const DeferredJob deferred_;
+  std::stop_source stop_;
+  std::atomic<bool> has_cancelled_wait_{false};
 };
 
 // One open call. Until the handler has run, the executor does not run out of work.
@@ -74,7 +127,12 @@ class Operation final {
   Operation(Handler handler, const std::stop_token& stop)
       : handler_(std::move(handler)),
         work_(boost::asio::get_associated_executor(handler_, Fallback())) {
-    outer_stop_.emplace(stop, [source = source_] { std::stop_source(source).request_stop(); });
+    const auto request_stop = [source = source_] { std::stop_source(source).request_stop(); };
+    outer_stop_.emplace(stop, request_stop);
+    if (const auto job = JobCoroutine::on(work_.get_executor())) {
+      job_ = job;
+      job_stop_.emplace(job->stop_token(), request_stop);
+    }
 #if BOOST_VERSION >= 107700
     if (auto slot = boost::asio::get_associated_cancellation_slot(handler_); slot.is_connected())
       slot.assign(
@@ -88,6 +146,11 @@ class Operation final {
   }
 
   auto executor() const { return work_.get_executor(); }
+  // In a job's coroutine, the returned handle lends the slot of that job.
+  JobHandle awaiting(const JobHandle& awaited) const {
+    const auto job = job_.lock();
+    return job ? awaited.awaited_by(job->deferred()) : awaited;
+  }
   std::stop_token stop_token() const { return source_.get_token(); }
   void on_stop(std::function<void()> action) { on_stop_.emplace(stop_token(), std::move(action)); }
 
@@ -109,6 +172,8 @@ class Operation final {
     boost::asio::get_associated_cancellation_slot(handler_).clear();
 #endif
     is_complete_ = true;
+    if (const auto job = job_.lock(); job && !result && result.error().code == Code::kClosed)
+      job->on_wait_closed();
     Handler handler(std::move(handler_));
     std::move(handler)(std::move(result));
   }
@@ -119,7 +184,8 @@ class Operation final {
   boost::asio::executor_work_guard<boost::asio::associated_executor_t<Handler, Fallback>> work_;
   std::optional<boost::asio::steady_timer> timer_;
   std::stop_source source_;
-  std::optional<std::stop_callback<std::function<void()>>> on_stop_, outer_stop_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_, outer_stop_, job_stop_;
+  std::weak_ptr<JobCoroutine> job_;
 };
 
 // Returns the callback that posts the handler of `operation` to its executor.

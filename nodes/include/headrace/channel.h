@@ -29,6 +29,9 @@ class EventType final {
   PublishOptions added_to(PublishOptions options) const;
   Result<Published> publish(Node& node, std::string_view topic, const ParamSet& params,
                             BytesView payload, Millis timeout, const PublishOptions& options) const;
+  Result<Published> publish(Node& node, std::string_view topic, const ParamSet& params,
+                            const packing::PayloadArrays& arrays, Millis timeout,
+                            const PublishOptions& options) const;
   const ParamSet& no_params() const { return no_params_; }
 
  private:
@@ -56,9 +59,16 @@ class Channel {
 
   Result<Published> publish(Node& node, const T& value, Millis timeout = kPublishTimeout,
                             const PublishOptions& options = {}) const {
-    return encode(value, [&](const ParamSet& params, BytesView payload) {
-      return type().publish(node, topic_, params, payload, timeout, options);
-    });
+    if constexpr (is_described()) {
+      packing::check_description<T>(&node);
+      packing::PayloadArrays arrays;
+      const ParamSet params = Codec<T>::encode_apart(value, arrays);
+      return type().publish(node, topic_, params, arrays, timeout, options);
+    } else {
+      return encode(value, [&](const ParamSet& params, BytesView payload) {
+        return type().publish(node, topic_, params, payload, timeout, options);
+      });
+    }
   }
   Result<Published> try_publish(Node& node, const T& value,
                                 const PublishOptions& options = {}) const {
@@ -83,48 +93,73 @@ class Channel {
   // registration makes that event DEAD instead.
   template <typename F>
   Result<Registration> subscribe(Node& node, F callback, OnOptions options = {}) const {
-    return node.subscribe(std::string(topic_), decoding(std::move(callback)), std::move(options));
+    return node.subscribe(std::string(topic_), decoding(node, std::move(callback)),
+                          std::move(options));
   }
   template <typename F>
   Result<Registration> on(Node& node, F callback, OnOptions options = {}) const {
-    return node.on(std::string(topic_), decoding(std::move(callback)), std::move(options));
+    return node.on(std::string(topic_), decoding(node, std::move(callback)), std::move(options));
   }
 
   // Decodes an event that you have received yourself, for example from a client's subscription.
   // kInvalid: the event has another type or is malformed.
   static Result<T> decode(const Event& event) {
-    return decode(event.headers, event.params, event.payload);
+    return decode(event.headers, event.params, event.payload, [&] { return event.view(); });
   }
   static Result<T> decode(const ReceivedEvent& event) {
-    return decode(event.headers, event.params, event.bytes());
+    return decode(event.headers, event.params, event.bytes(), [&] {
+      return event.payload.empty() ? event.view : PayloadView::copy_of(event.payload);
+    });
   }
 
  private:
+  // False if the program has its own Codec for a described struct.
+  static constexpr bool is_described() {
+    return requires { &Codec<T>::decode_shared; };
+  }
+
   static const runtime::EventType& type() {
     // The object is never destroyed, because the callbacks of a static Node can run during exit.
     static const auto* const kType = new runtime::EventType(std::string(Codec<T>::type()));
     return *kType;
   }
   static auto encode(const T& value, const auto& send) {
-    const auto encoded = Codec<T>::encode(value);
-    if constexpr (std::same_as<decltype(encoded), const ParamSet>) {
-      return send(encoded, BytesView());
+    if constexpr (is_described()) {
+      packing::check_description<T>(nullptr);
+      packing::PayloadArrays arrays;
+      const ParamSet params = Codec<T>::encode_apart(value, arrays);
+      const auto in_place = arrays.in_place();
+      return in_place ? send(params, *in_place) : send(params, arrays.joined());
+    } else if constexpr (std::same_as<std::remove_cvref_t<decltype(Codec<T>::encode(value))>,
+                                      ParamSet>) {
+      return send(Codec<T>::encode(value), BytesView());
     } else {
-      return send(type().no_params(), encoded);
+      return send(type().no_params(), Codec<T>::encode(value));
     }
   }
-  static Result<T> decode(const Headers& headers, const ParamSet& params, BytesView payload) {
+  // `share` returns the payload in a form that an array can keep.
+  static Result<T> decode(const Headers& headers, const ParamSet& params, BytesView payload,
+                          [[maybe_unused]] const auto& share) {
     if (!type().matches(headers)) return fail(type().mismatch(headers));
-    return Codec<T>::decode(params, payload);
+    if constexpr (is_described()) {
+      packing::check_description<T>(nullptr);
+      return Codec<T>::decode_shared(params, payload.empty() ? PayloadView() : share());
+    } else {
+      return Codec<T>::decode(params, payload);
+    }
   }
   template <typename F>
-  static auto decoding(F callback) {
+  static auto decoding([[maybe_unused]] Node& node, F callback) {
+    static_assert(std::invocable<F&, T, const Event&> || std::invocable<F&, T>,
+                  "the callback of a Channel<T> must be `void(const T& value)` or "
+                  "`void(const T& value, const headrace::Event& event)`");
+    if constexpr (is_described()) packing::check_description<T>(&node);
     return [shared = std::make_shared<F>(std::move(callback))](const Event& event) {
       auto value = decode(event);
       if (!value) throw runtime::UndecodableEvent(value.error().message);
       if constexpr (std::invocable<F&, T, const Event&>) {
         (*shared)(std::move(*value), event);
-      } else {
+      } else if constexpr (std::invocable<F&, T>) {
         (*shared)(std::move(*value));
       }
     };

@@ -14,6 +14,7 @@
 #include <string>
 #include <type_traits>
 
+#include "headrace/limits/messages.h"
 #include "headrace/pack.h"
 
 namespace headrace {
@@ -49,12 +50,23 @@ struct Codec {
 };
 
 // A described struct travels as parameters, which selectors can read. T::kType names the type.
+// A channel uses the last two functions, with which large arrays travel in the payload.
 template <Described T>
 struct Codec<T> {
   static std::string type() { return std::string(T::kType); }
-  static ParamSet encode(const T& value) { return packing::Form<T>::write(value); }
-  static Result<T> decode(const ParamSet& params, BytesView /*payload*/) {
-    return unpack<T>(params);
+  static ParamSet encode(const T& value) {
+    return packing::write_within(value, limits::kParamsBytes);
+  }
+  static Result<T> decode(const ParamSet& params, BytesView payload) {
+    return decode_shared(params, payload.empty() ? PayloadView() : PayloadView::copy_of(payload));
+  }
+
+  static ParamSet encode_apart(const T& value, packing::PayloadArrays& arrays) {
+    return packing::write_within(value, limits::kParamsBytes, &arrays);
+  }
+  static Result<T> decode_shared(const ParamSet& params, const PayloadView& payload) {
+    return packing::Form<T>::read(params,
+                                  {.payload = payload.bytes().empty() ? nullptr : &payload});
   }
 };
 

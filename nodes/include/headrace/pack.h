@@ -1,11 +1,9 @@
 // pack() and unpack() convert between C++ types and Values. The stored forms are those of Python's
 // tasks, which docs/reference/cpp-typed.md lists. All functions are pure.
 //
-// Describe a struct or an enum with a function in the type's own namespace:
+// headrace/description.h shows how to describe a struct. To give the values of an enum names, write
+// a function in the enum's own namespace:
 //
-//   constexpr auto headrace_fields(const Render*) {
-//     return std::tuple{field("number", &Render::number), optional_field("steps", &Render::steps)};
-//   }
 //   constexpr auto headrace_values(const Color*) {
 //     return std::array{std::pair{"red", Color::kRed}, std::pair{"blue", Color::kBlue}};
 //   }
@@ -14,6 +12,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,52 +21,16 @@
 #include <utility>
 #include <vector>
 
+#include "headrace/array_form.h"
+#include "headrace/description.h"
 #include "headrace/value.h"
 
 namespace headrace {
 
-template <typename Struct, typename T>
-struct StructField {  // The name under which a member of a struct is packed.
-  std::string_view name{};
-  T Struct::*member = nullptr;
-  bool is_required = true;
-};
-
-template <typename Struct, typename T>
-constexpr StructField<Struct, T> field(std::string_view name, T Struct::*member) {
-  return {name, member, true};
-}
-// If this field is missing, the member keeps its default value.
-template <typename Struct, typename T>
-constexpr StructField<Struct, T> optional_field(std::string_view name, T Struct::*member) {
-  return {name, member, false};
-}
-
-template <typename T>
-concept Described = requires(const T* type) { headrace_fields(type); };
-
-template <typename T>
-Value pack(const T& value);
-
 namespace packing {  // This namespace is internal.
 
-// The position of a value inside the outermost value. Only an error turns a path into text.
-struct Path {
-  const Path* parent = nullptr;
-  std::optional<std::string_view> name{};  // Unset for an item of an array.
-  std::size_t index = 0;
-
-  Path operator[](std::string_view child) const { return {this, child}; }
-  Path operator[](std::size_t child) const { return {this, {}, child}; }
-  tl::unexpected<Error> error(const std::string& why) const;
-  template <typename T>
-  Result<T> check(Result<T> result) const {
-    if (!result) return error(result.error().message);
-    return result;
-  }
-};
-
 Result<const Value::Array*> to_items(const Value& value, std::size_t count);
+Result<Blob> to_blob(const Value& value, const Path& path);
 Result<float> to_float(const Value& value);
 // Converts seconds to a whole number of ticks from `least` to `most`. `tick` is in seconds.
 Result<long double> to_ticks(const Value& value, long double tick, long double least,
@@ -75,6 +38,7 @@ Result<long double> to_ticks(const Value& value, long double tick, long double l
 Result<WallTime> to_time(const Value& value);
 Result<std::chrono::year_month_day> to_date(const Value& value);
 Value from_date(std::chrono::year_month_day date);
+std::string wrong_count(std::size_t expected, std::size_t found);
 std::string not_one_of(const Value& choices, const Value& found);
 
 template <typename T>
@@ -96,9 +60,33 @@ template <typename T>
 struct Form {
   static_assert(std::is_constructible_v<Value, const T&>,
                 "this type has no stored form; describe a struct with headrace_fields()");
-  static Value write(const T& value) { return Value(value); }
-  static Result<T> read(const Value& value, const Path& path) { return path.check(value.as<T>()); }
+  static Value write(const T& value, Writer& /*writer*/) { return Value(value); }
+  static Result<T> read(const Value& value, const Path& path) {
+    if constexpr (std::same_as<T, Value> || std::same_as<T, ParamSet> ||
+                  std::same_as<T, Value::Array>) {
+      if (path.payload != nullptr) {
+        Value whole = value;
+        return restore_arrays(whole, path).and_then([&] { return path.check(whole.as<T>()); });
+      }
+    }
+    return path.check(value.as<T>());
+  }
 };
+
+template <typename T>
+Value write_value(const T& value, Writer& writer) {
+  return Form<T>::write(value, writer);
+}
+
+// Writes a value that may have `limit` bytes when it is encoded. The result is a Value, or a
+// ParamSet for a described struct.
+template <typename T>
+auto write_within(const T& value, std::size_t limit, PayloadArrays* payload = nullptr) {
+  Writer writer(limit, payload);
+  auto written = Form<T>::write(value, writer);
+  if (writer.begin_compact_attempt(written)) written = Form<T>::write(value, writer);
+  return written;
+}
 
 template <typename T>
 Result<void> read_into(T& target, const Value& value, const Path& path) {
@@ -109,8 +97,14 @@ Result<void> read_into(T& target, const Value& value, const Path& path) {
 }
 
 template <>
+struct Form<Blob> {
+  static Value write(const Blob& value, Writer& writer) { return writer.blob(value); }
+  static Result<Blob> read(const Value& value, const Path& path) { return to_blob(value, path); }
+};
+
+template <>
 struct Form<float> {
-  static Value write(float value) { return value; }
+  static Value write(float value, Writer& /*writer*/) { return value; }
   static Result<float> read(const Value& value, const Path& path) {
     return path.check(to_float(value));
   }
@@ -118,8 +112,8 @@ struct Form<float> {
 
 template <typename T>
 struct Form<std::optional<T>> {
-  static Value write(const std::optional<T>& value) {
-    return value ? headrace::pack(*value) : Value();
+  static Value write(const std::optional<T>& value, Writer& writer) {
+    return value ? packing::write_value(*value, writer) : Value();
   }
   static Result<std::optional<T>> read(const Value& value, const Path& path) {
     if (value.is_nil()) return std::optional<T>();
@@ -135,7 +129,7 @@ struct Form<T> {
   using Base = std::underlying_type_t<T>;
   using Number = std::conditional_t<std::same_as<Base, char>, signed char, Base>;
 
-  static Value write(T value) {
+  static Value write(T value, Writer& /*writer*/) {
     if constexpr (Enumerated<T>) {
       for (const auto& [stored, member] : headrace_values(&value)) {
         if (member == value) return Value(stored);
@@ -162,7 +156,9 @@ template <typename Rep, typename Period>
 struct Form<std::chrono::duration<Rep, Period>> {
   using T = std::chrono::duration<Rep, Period>;
 
-  static Value write(T value) { return std::chrono::duration<double>(value).count(); }
+  static Value write(T value, Writer& /*writer*/) {
+    return std::chrono::duration<double>(value).count();
+  }
   static Result<T> read(const Value& value, const Path& path) {
     if constexpr (std::is_floating_point_v<Rep>) {
       const auto seconds = value.as_double();
@@ -181,7 +177,7 @@ template <typename Duration>
 struct Form<std::chrono::sys_time<Duration>> {
   using T = std::chrono::sys_time<Duration>;
 
-  static Value write(T value) {
+  static Value write(T value, Writer& /*writer*/) {
     const std::chrono::duration<long double> wide = value.time_since_epoch();
     if (wide >= Micros::max()) return WallTime::max();
     return wide <= Micros::min() ? WallTime::min() : std::chrono::floor<Micros>(value);
@@ -200,22 +196,69 @@ struct Form<std::chrono::sys_time<Duration>> {
 
 template <>
 struct Form<std::chrono::year_month_day> {
-  static Value write(std::chrono::year_month_day value) { return from_date(value); }
+  static Value write(std::chrono::year_month_day value, Writer& /*writer*/) {
+    return from_date(value);
+  }
   static Result<std::chrono::year_month_day> read(const Value& value, const Path& path) {
     return path.check(to_date(value));
   }
 };
 
 template <typename T>
-Value write_items(const T& items) {
+Value write_items(const T& items, Writer& writer) {
+  using Item = typename T::value_type;
+  if constexpr (ArrayElement<Item> && requires { std::span<const Item>(items); }) {
+    const auto bytes = packing::bytes_of(std::span<const Item>(items));
+    if (auto array = writer.vector(kElementType<Item>, bytes)) return std::move(*array);
+  }
   Value::Array array;
   array.reserve(items.size());
-  for (const auto& item : items) array.push_back(headrace::pack<typename T::value_type>(item));
+  for (const auto& item : items) array.push_back(packing::write_value<Item>(item, writer));
   return array;
+}
+
+// Each element is converted by the rules for a single number.
+template <ArrayElement Item>
+Result<std::vector<Item>> read_elements(const StoredArray& array, const Path& path) {
+  std::vector<Item> items(array.size());
+  if constexpr (!std::same_as<Item, bool>) {
+    if (array.holds(kElementType<Item>) && !items.empty()) {
+      std::memcpy(items.data(), array.data.data(), array.data.size());
+      return items;
+    }
+  }
+  for (std::size_t index = 0; index != items.size(); ++index) {
+    const auto item = Form<Item>::read(array.element(index), path[index]);
+    if (!item) return fail(item.error());
+    items[index] = *item;
+  }
+  return items;
+}
+
+// Whether a sequence of `Item` reads `value` through read_vector(), and not as a list.
+template <ArrayElement Item>
+bool reads_as_array(const Value& value) {
+  if (value.type() == Value::Type::kBytes) return kElementType<Item> == ElementType{'u', 1};
+  return is_array_form(value);
 }
 
 template <typename T, typename Item>
 Result<T> read_items(const Value& value, const Path& path) {
+  if constexpr (ArrayElement<Item>) {
+    if (reads_as_array<Item>(value)) {
+      const auto stored = read_vector(value, path);
+      if (!stored) return fail(stored.error());
+      auto elements = read_elements<Item>(*stored, path);
+      if constexpr (std::same_as<T, std::vector<Item>>) {
+        return elements;
+      } else {
+        if (!elements) return fail(std::move(elements.error()));
+        T items;
+        for (const Item item : *elements) items.insert(items.end(), item);
+        return items;
+      }
+    }
+  }
   const auto array = value.as_array();
   if (!array) return path.error(array.error().message);
   T items;
@@ -229,9 +272,37 @@ Result<T> read_items(const Value& value, const Path& path) {
 
 template <Sequence T>
 struct Form<T> {
-  static Value write(const T& items) { return write_items(items); }
+  static Value write(const T& items, Writer& writer) { return write_items(items, writer); }
   static Result<T> read(const Value& value, const Path& path) {
     return read_items<T, typename T::value_type>(value, path);
+  }
+};
+
+template <ArrayElement Item>
+struct Form<NdArray<Item>> {
+  using T = NdArray<Item>;
+
+  static Value write(const T& array, Writer& writer) {
+    return writer.array(kElementType<Item>, array.shape(), packing::bytes_of(array.data()));
+  }
+  static Result<T> read(const Value& value, const Path& path) {
+    if (!is_array_form(value)) {
+      auto items = read_items<std::vector<Item>, Item>(value, path);
+      if (!items) return fail(std::move(items.error()));
+      ArrayShape shape{items->size()};
+      return T(std::move(shape), std::move(*items));
+    }
+    auto array = read_array(value, path);
+    if (!array) return fail(std::move(array.error()));
+    const bool is_aligned =
+        reinterpret_cast<std::uintptr_t>(array->data.data()) % alignof(Item) == 0;
+    if (array->is_in_payload && is_aligned && array->holds(kElementType<Item>)) {
+      const std::span elements(reinterpret_cast<const Item*>(array->data.data()), array->size());
+      return T(std::move(array->shape), elements, std::make_shared<PayloadView>(*path.payload));
+    }
+    auto items = read_elements<Item>(*array, path);
+    if (!items) return fail(std::move(items.error()));
+    return T(std::move(array->shape), std::move(*items));
   }
 };
 
@@ -241,13 +312,13 @@ struct Form<T> {
   using Key = typename T::key_type;
   static_assert(!std::same_as<Key, std::string_view>, "use std::string for the keys");
 
-  static Value write(const T& entries) {
-    if constexpr (!StoredAsText<Key>) return write_items(entries);
+  static Value write(const T& entries, Writer& writer) {
+    if constexpr (!StoredAsText<Key>) return write_items(entries, writer);
     std::vector<Param> params;
     for (const auto& [key, item] : entries) {
-      const Value name = headrace::pack(key);
-      if (name.type() != Value::Type::kText) return write_items(entries);
-      params.push_back({*name.get_if<std::string>(), headrace::pack(item)});
+      const Value name = packing::write_value(key, writer);
+      if (name.type() != Value::Type::kText) return write_items(entries, writer);
+      params.push_back({*name.get_if<std::string>(), packing::write_value(item, writer)});
     }
     return ParamSet(std::move(params));
   }
@@ -270,11 +341,20 @@ template <typename Item, std::size_t kSize>
 struct Form<std::array<Item, kSize>> {
   using T = std::array<Item, kSize>;
 
-  static Value write(const T& items) { return write_items(items); }
+  static Value write(const T& items, Writer& writer) { return write_items(items, writer); }
   static Result<T> read(const Value& value, const Path& path) {
+    T items{};
+    if constexpr (ArrayElement<Item>) {
+      if (reads_as_array<Item>(value)) {
+        const auto elements = read_items<std::vector<Item>, Item>(value, path);
+        if (!elements) return fail(elements.error());
+        if (elements->size() != kSize) return path.error(wrong_count(kSize, elements->size()));
+        std::ranges::copy(*elements, items.begin());
+        return items;
+      }
+    }
     const auto array = to_items(value, kSize);
     if (!array) return path.error(array.error().message);
-    T items{};
     for (std::size_t index = 0; index != kSize; ++index) {
       const auto read = read_into(items[index], (**array)[index], path[index]);
       if (!read) return fail(read.error());
@@ -285,9 +365,10 @@ struct Form<std::array<Item, kSize>> {
 
 template <typename T>
 struct TupleForm {
-  static Value write(const T& items) {
+  static Value write(const T& items, Writer& writer) {
     Value::Array array;
-    std::apply([&](const auto&... item) { (array.push_back(headrace::pack(item)), ...); }, items);
+    const auto add = [&](const auto& item) { array.push_back(packing::write_value(item, writer)); };
+    std::apply([&](const auto&... item) { (add(item), ...); }, items);
     return array;
   }
   static Result<T> read(const Value& value, const Path& path) {
@@ -313,13 +394,17 @@ struct Form<std::pair<First, Second>> : TupleForm<std::pair<First, Second>> {};
 template <Described T>
 struct Form<T> {
   static void each_field(const auto& visit) {
-    std::apply([&](const auto&... one) { (visit(one), ...); },
-               headrace_fields(static_cast<const T*>(nullptr)));
+    static_assert(!outgrows_description<T>(),
+                  "this struct adds members to a described base, and these members would not be "
+                  "sent; write a headrace_fields() for the struct that lists all of its members");
+    static_assert(!RepeatsName<T>,
+                  "headrace_fields() uses a name twice; give each field its own name");
+    packing::each_field<T>(visit);
   }
-  static ParamSet write(const T& value) {
+  static ParamSet write(const T& value, Writer& writer) {
     std::vector<Param> params;
     each_field([&](const auto& one) {
-      params.push_back({std::string(one.name), headrace::pack(value.*one.member)});
+      params.push_back({std::string(one.name), packing::write_value(value.*one.member, writer)});
     });
     return ParamSet(std::move(params));
   }
@@ -349,11 +434,53 @@ struct Form<T> {
   }
 };
 
+template <typename T>
+void check_description(Node* node);
+
+// Checks the described structs inside T. Returns whether T holds a multimap that is sent as a map.
+template <typename T>
+bool check_contents(Node* node) {
+  if constexpr (Described<T>) {
+    check_description<T>(node);
+    return false;
+  } else if constexpr (Mapping<T>) {
+    constexpr bool kIsMultimap = !requires(T& map, typename T::key_type key) { map.at(key); };
+    return check_contents<typename T::value_type>(node) ||
+           (kIsMultimap && StoredAsText<typename T::key_type>);
+  } else if constexpr (requires { typename T::value_type; }) {
+    return check_contents<typename T::value_type>(node);
+  } else if constexpr (requires { std::tuple_size<T>::value; }) {
+    return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      return (check_contents<std::remove_cv_t<std::tuple_element_t<kIndex, T>>>(node) + ... + 0) >
+             0;
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else {
+    return false;
+  }
+}
+
+// Warns once in a process of the mistakes that a released program may have, and so must compile.
+template <typename T>
+void check_description(Node* node) {
+  static std::atomic<bool> is_checked{false};
+  if (is_checked.load(std::memory_order_relaxed) || is_checked.exchange(true)) return;
+  const std::string_view function = __PRETTY_FUNCTION__;
+  if constexpr (omits_members<T>(static_cast<const Description<T>*>(nullptr)))
+    warn_of_omitted_members(node, function);
+  if (repeats_a_name<T>()) warn_of_repeated_name(node, function);
+  each_field<T>([&]<typename Field>(const Field& one) {
+    if (check_contents<std::remove_cv_t<typename Field::Type>>(node))
+      warn_of_multimap(node, function, one.name);
+  });
+}
+
 }  // namespace packing
 
+// A vector of any size becomes a list. Tasks and channels send an array if a list is too large.
 template <typename T>
 Value pack(const T& value) {
-  return packing::Form<T>::write(value);
+  packing::Writer writer;
+  return packing::write_value(value, writer);
 }
 
 // kInvalid names the position, as in "pixels[1]: expected double, found text". An unknown field is

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "headrace/limits/fields.h"
 #include "headrace/node.h"
 #include "headrace/pack.h"
 
@@ -46,7 +47,8 @@ class Outcome {
   bool has_value() const { return held_.index() == 0; }
   const Held& value() const { return std::get<0>(held_); }  // Requires has_value().
   operator JobOutcome() const {
-    return has_value() ? JobOutcome::ok(headrace::pack(value())) : std::get<1>(held_);
+    if (!has_value()) return std::get<1>(held_);
+    return JobOutcome::ok(packing::write_within(value(), limits::kResultBytes));
   }
   JobEnd end() const { return JobOutcome(*this).end(); }
 
@@ -79,11 +81,18 @@ Result<std::vector<T>> part_results(const RunningJob& job, Millis timeout = Mill
 
 namespace runtime {
 
+// Whether the handler of a task with the result type T may return `Returned`.
+template <typename Returned, typename T>
+concept HandlerResult =
+    (std::is_void_v<Returned> && std::is_void_v<T>) || std::is_convertible_v<Returned, Outcome<T>>;
+
 // The part of a Task that does not depend on its types.
 struct UntypedTask {
   // An error means that the arguments do not fit.
   using Run = std::function<Result<JobOutcome>(const ParamSet& arguments, RunningJob& job)>;
 
+  // The most bytes that the encoded arguments of such a job may have.
+  static std::size_t argument_limit(const JobSpec& spec);
   JobSpec bind(ParamSet arguments, JobSpec spec) const;
   Workflow after(TaskParts parts, ParamSet arguments, JobSpec spec) const;
   Result<Consumer> consume(Node& node, Run run, ConsumerOptions consumer) const;
@@ -110,22 +119,28 @@ class Task {
   // Returns `spec` with the task's topic, the arguments and the task's options. Arguments above
   // 1 MiB travel in the payload, up to 16 MiB. The add reports invalid arguments and options.
   JobSpec bind(const Args& args = {}, JobSpec spec = {}) const {
-    return task_.bind(packing::Form<Args>::write(args), std::move(spec));
+    auto arguments = write(args, spec);
+    return task_.bind(std::move(arguments), std::move(spec));
   }
 
   // Returns a workflow in which a job of this task waits for `parts`. A Python task receives their
   // results as its first argument, which Args leaves out. A C++ handler calls part_results().
   Workflow after(TaskParts parts, const Args& args = {}, JobSpec spec = {}) const {
-    return task_.after(std::move(parts), packing::Form<Args>::write(args), std::move(spec));
+    auto arguments = write(args, spec);
+    return task_.after(std::move(parts), std::move(arguments), std::move(spec));
   }
 
   // Like JobHandle::result(). kInvalid: the result is not a T.
   Result<T> result(const JobHandle& job, std::optional<Millis> timeout = {}) const {
-    const auto value = job.result(timeout);
+    return decode_result(job.result(timeout));
+  }
+  // Converts what JobHandle::try_result() has passed to its `done`.
+  static Result<T> decode_result(const Result<Value>& value) {
     if (!value) return fail(value.error());
     if constexpr (std::is_void_v<T>) {
       return {};
     } else {
+      packing::check_contents<T>(nullptr);
       return unpack<T>(*value);
     }
   }
@@ -136,20 +151,40 @@ class Task {
   // waits up to 5 s for each answer of the owner node.
   template <typename F>
   Result<Consumer> consume(Node& node, F handler, ConsumerOptions consumer = {}) const {
+    static_assert(is_handler<F, Args, RunningJob&>() || is_handler<F, Args>(),
+                  "the handler of a Task<Args, T> must be `T(const Args& args)` or "
+                  "`T(const Args& args, headrace::RunningJob& job)`, and may return Outcome<T> or "
+                  "JobOutcome instead of T; pass a coroutine to headrace::asio::consume()");
+    packing::check_description<Args>(&node);
+    packing::check_contents<T>(&node);
     auto run = [shared = std::make_shared<F>(std::move(handler))](
                    const ParamSet& arguments, RunningJob& job) -> Result<JobOutcome> {
       auto args = unpack<Args>(arguments);
       if (!args) return fail(args.error());
-      if constexpr (std::invocable<F&, Args, RunningJob&>) {
+      if constexpr (is_handler<F, Args, RunningJob&>()) {
         return call(*shared, std::move(*args), job);
-      } else {
+      } else if constexpr (is_handler<F, Args>()) {
         return call(*shared, std::move(*args));
+      } else {
+        return JobOutcome::ok();  // The assertion above has failed, and is to be the only error.
       }
     };
     return task_.consume(node, std::move(run), std::move(consumer));
   }
 
  private:
+  static ParamSet write(const Args& args, const JobSpec& spec) {
+    packing::check_description<Args>(nullptr);
+    return packing::write_within(args, runtime::UntypedTask::argument_limit(spec));
+  }
+  template <typename F, typename... Given>
+  static constexpr bool is_handler() {
+    if constexpr (std::invocable<F&, Given...>) {
+      return runtime::HandlerResult<std::invoke_result_t<F&, Given...>, T>;
+    } else {
+      return false;
+    }
+  }
   template <typename F, typename... Given>
   static JobOutcome call(F& handler, Given&&... given) {
     if constexpr (std::is_void_v<T> && std::is_void_v<std::invoke_result_t<F&, Given...>>) {

@@ -4,6 +4,7 @@
 #include "headrace/channel.h"
 #include "headrace/codec.h"
 #include "headrace/json.h"
+#include "headrace/ndarray.h"
 #include "headrace/pack.h"
 #include "headrace/print.h"
 #include "headrace/task.h"
