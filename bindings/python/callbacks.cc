@@ -12,6 +12,7 @@
 #include "bindings/python/jobs/workflows.h"
 #include "bindings/python/worker/job_programs.h"
 #include "core/wire/job.h"
+#include "headrace/channel.h"
 #include "nodes/events/already_reported.h"
 
 namespace headrace::python {
@@ -152,6 +153,7 @@ namespace {
 // node counts and notes it.
 bool call_with_event(Kept& function, const Event& event, bool as_truth) {
   std::string why;
+  bool is_undecodable = false;
   {
     const CallbackGil gil(CallbackGil::For::kBatch);
     if (!gil) return false;
@@ -166,13 +168,17 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
       if (truth >= 0) return truth == 1;
       auto exception = fetch_exception();
       why = describe(exception).line;
-      PyErr_SetObject(py::type::of(exception).ptr(), exception.ptr());
-      PyErr_WriteUnraisable(called.ptr());
+      is_undecodable = py::hasattr(exception, "_is_undecodable_event");  // See headrace/_channel.py.
+      if (!is_undecodable) {
+        PyErr_SetObject(py::type::of(exception).ptr(), exception.ptr());
+        PyErr_WriteUnraisable(called.ptr());
+      }
     } catch (py::error_already_set& error) {  // a time that no datetime can say
       why = error.what();
       error.discard_as_unraisable("an event callback of headrace");
     }
   }
+  if (is_undecodable) throw runtime::UndecodableEvent(why);
   throw runtime::AlreadyReported(why);
 }
 

@@ -26,7 +26,25 @@ constexpr auto headrace_fields(const Measurement*) {
                     hr::field("ohms", &Measurement::ohms)};
 }
 
+// This struct has the same fields as the dataclass in monitor.py.
+struct Scan {
+  static constexpr auto kType = "lab.Scan.v1";
+  std::string oven;
+  hr::NdArray<float> depth;
+};
+constexpr auto headrace_fields(const Scan*) {
+  return std::tuple{hr::field("oven", &Scan::oven), hr::field("depth", &Scan::depth)};
+}
+
 constexpr hr::Task<Sample, Measurement> kMeasure{"lab.measure"};
+constexpr hr::Channel<Scan> kScans{"lab.scan"};
+
+// Simulates a depth camera, which looks at an empty tray from half a metre.
+hr::NdArray<float> take_depth_image() {
+  hr::NdArray<float> depth({480, 640});
+  std::ranges::fill(depth.mutable_data(), 0.5F);
+  return depth;
+}
 
 int main(int argc, char** argv) try {
   const std::string name = argc > 1 ? argv[1] : "oven";
@@ -57,6 +75,8 @@ int main(int argc, char** argv) try {
       if (step != 0 && now == target) {
         const auto job = node.jobs().add({.topic = "lab.log_temperature", .params = reading});
         if (!job) std::cerr << job.error().message << '\n';
+        const auto scan = kScans.publish(node, {name, take_depth_image()});
+        if (!scan) std::cerr << scan.error().message << '\n';
       }
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }

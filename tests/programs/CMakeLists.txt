@@ -24,4 +24,4 @@ headrace_example(sensor-pipeline)
 headrace_user_program(example_native-worker ${PROJECT_SOURCE_DIR}/examples/native-worker/main.cc)
 headrace_user_program(typed_peer typed_peer.cc headrace_warnings)
 headrace_add_test(python_beside_cpp COMMAND ${sanitized} ${HEADRACE_PYTEST} tests/programs
-                  NEEDS example_native-worker typed_peer LABELS ci sanitized)
+                  NEEDS example_native-worker typed_peer LABELS ci sanitized seeded)

@@ -10,7 +10,9 @@ from pathlib import Path
 from typing import Any
 
 import headrace
+import numpy as np
 import pytest
+from numpy.typing import NDArray
 from processes import PROGRAM, Process, reserved_endpoint, run_command
 from waiting import wait_for
 
@@ -67,6 +69,19 @@ EMPTY = Sample(
 )
 
 
+@dataclass
+class Arrays:
+    depth: NDArray[np.float32]
+    wide: np.ndarray
+    mask: NDArray[np.bool_]
+    samples: list[float]
+    picture: bytes
+    counts: NDArray[np.int16]
+    untyped: Any
+
+
+@external
+def forward_arrays(value: Arrays) -> Arrays: ...
 @external
 def sample() -> Sample: ...
 @external
@@ -86,6 +101,11 @@ def echo(value: Sample) -> Sample:
 
 @app.task
 def echo_bytes(value: bytes) -> bytes:
+    return value
+
+
+@app.task
+def echo_arrays(value: Arrays) -> Arrays:
     return value
 
 
@@ -138,6 +158,82 @@ def test_large_arguments_pass_both_ways_in_the_same_form(node, size):
     assert job.result(100) == value
     [from_cpp] = node.jobs.find(topic=echo_bytes.topic, newest=True, limit=1)
     assert from_cpp.params == node.jobs.get(job.id).params
+
+
+def some_array(dice, dtype, dimensions=None):
+    """Returns random bits, in any byte order and any layout."""
+    shape = dice.choice([0, 1, 2, 7, 40], dice.integers(4) if dimensions is None else dimensions)
+    dtype = np.dtype(dtype).newbyteorder(dice.choice(["<", ">"]))
+    array = np.frombuffer(dice.bytes(2 * shape.prod() * dtype.itemsize), dtype)
+    array = array[::2] if dice.random() < 0.3 else array[: shape.prod()]
+    return array.reshape(shape, order=dice.choice(["C", "F"]))
+
+
+def some_arrays(dice, picture_bytes):
+    return Arrays(
+        some_array(dice, "f4"),
+        some_array(dice, dice.choice(["i1", "u1", "i2", "u2", "i4", "u4", "i8"])),
+        np.asarray(some_array(dice, "u1") > 127),
+        some_array(dice, "f8", 1).tolist(),
+        dice.bytes(picture_bytes),
+        some_array(dice, "i2", 1),
+        {"weights": some_array(dice, "f2")},
+    )
+
+
+@pytest.mark.parametrize("way", ["task", "event"])
+def test_random_arrays_come_back_equal_from_cpp(node, way):
+    dice = np.random.default_rng(int(os.environ.get("HEADRACE_SEED", "1")))
+    out, back = headrace.Channel("t.out", Arrays), headrace.Channel("t.back", Arrays)
+    node.wait_listener(out.topic, 60)
+    with back.subscribe(node) as returned:
+        # The first size makes both languages choose the compact forms.
+        for picture_bytes in 1_200_000, *dice.integers(600, size=40):
+            sent = some_arrays(dice, picture_bytes)
+            if way == "task":
+                got = forward_arrays.enqueue(sent).result(60)
+            else:
+                out.publish(node, sent, timeout=60)
+                got = returned.next(60)
+            assert got.picture == sent.picture
+            pairs = [(getattr(got, name), getattr(sent, name)) for name in vars(sent)]
+            for arrived, given in *pairs[:4], pairs[5], [each["weights"] for each in pairs[6]]:
+                assert np.shape(arrived) == np.shape(given)
+                np.testing.assert_array_equal(arrived, given)
+
+
+@pytest.mark.parametrize(
+    ("code", "words"),
+    [
+        ("struct B : A { int more; }; auto v = hr::pack(B{});", "adds members to a described base"),
+        (
+            "struct B { int x, y; }; constexpr auto headrace_fields(const B*) { return std::tuple"
+            '{hr::field("x", &B::x), hr::field("x", &B::y)}; } auto v = hr::pack(B{});',
+            "uses a name twice",
+        ),
+        (
+            'auto f(hr::Node& n) { return hr::Task<A, int>("t").consume(n, [] { return 1; }); }',
+            "must be `T(const Args& args)`",
+        ),
+        (
+            'auto f(hr::Node& n) { return hr::Channel<A>("t").on(n, [] {}); }',
+            "must be `void(const T& value)`",
+        ),
+    ],
+    ids=["derived", "repeated", "handler", "callback"],
+)
+def test_a_mistake_in_cpp_is_one_compile_error_with_the_remedy(tmp_path, code, words):
+    (tmp_path / "main.cc").write_text(
+        "#include <headrace/typed.h>\nnamespace hr = headrace;\n"
+        'struct A { static constexpr auto kType = "A"; int x; };\n'
+        'constexpr auto headrace_fields(const A*) { return std::tuple{hr::field("x", &A::x)}; }\n'
+        + code
+    )
+    root = Path(__file__).parents[2]
+    includes = [f"-I{root / part}/include" for part in ("core", "nodes")]
+    command = ["c++", "-std=c++20", "-fsyntax-only", *includes, tmp_path / "main.cc"]
+    [error] = [line for line in run_command(command, code=1).stderr.split("\n") if "error:" in line]
+    assert words in error
 
 
 def test_a_python_parent_decodes_each_part_by_its_task(node):

@@ -48,6 +48,23 @@ constexpr auto headrace_fields(const Sample*) {
       hr::field("span", &Sample::span),           hr::field("tree", &Sample::tree)};
 }
 
+struct Arrays {
+  static constexpr auto kType = "Arrays";
+  hr::NdArray<float> depth{};
+  hr::NdArray<std::int64_t> wide{};
+  hr::NdArray<bool> mask{};
+  std::vector<double> samples{};
+  std::vector<std::uint8_t> picture{};
+  std::vector<std::int32_t> counts{};
+  hr::Value untyped{};
+};
+constexpr auto headrace_fields(const Arrays*) {
+  return std::tuple{hr::field("depth", &Arrays::depth),     hr::field("wide", &Arrays::wide),
+                    hr::field("mask", &Arrays::mask),       hr::field("samples", &Arrays::samples),
+                    hr::field("picture", &Arrays::picture), hr::field("counts", &Arrays::counts),
+                    hr::field("untyped", &Arrays::untyped)};
+}
+
 template <typename T>
 struct One {
   T value{};
@@ -73,6 +90,12 @@ constexpr hr::Task<hr::NoArguments, std::string> kPlan{"t.plan"}, kTypes{"t.type
 void serve(hr::Node& node) {
   forward<Sample>(node, "t.forward", "t.echo");
   forward<hr::Blob>(node, "t.forward_bytes", "t.echo_bytes");
+  forward<Arrays>(node, "t.forward_arrays", "t.echo_arrays");
+  const auto send_back = [&node](const Arrays& arrays) {
+    node.wait_listener("t.back", 60s).value();
+    hr::Channel<Arrays>("t.back").publish(node, arrays, 60s).value();
+  };
+  hr::Channel<Arrays>("t.out").subscribe(node, send_back).value().keep();
   kSample.consume(node, [](hr::NoArguments) { return Sample{}; }).value().keep();
   const auto is_sample = [](const One<Sample>& args) { return args.value == Sample{}; };
   kIsSample.consume(node, is_sample).value().keep();

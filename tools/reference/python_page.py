@@ -36,6 +36,8 @@ SUBJECTS = {
         Node.request_all Node.wait_listener Node.match_count Node.registrations
         Node.offer_evaluator Node.evaluator Node.loan Event Loan Published Reply Subscription
         Registration RegistrationInfo Evaluator""",
+    "Typed events": """Channel ChannelPublishOptions ChannelDurableOptions EncodedEvent
+        ChannelSubscription AsyncChannelSubscription""",
     "Jobs": """Jobs JobOptions JobSpec JobHandle Node.consume Node.consumer Consumer RunningJob
         Retry HandBack GiveUp Cancel JobInfo JobDelivery Progress JobFilter JobList Tally
         OwnerInfo""",

@@ -104,13 +104,13 @@ py::object begin_handling(ReaderObject& self) {
   return py::none();
 }
 
-void finish_handling(ReaderObject& self, const py::object& failure) {
+void finish_handling(ReaderObject& self, const py::object& failure, bool gives_up) {
   std::optional<std::string> why;
   if (!failure.is_none()) why = to_text(failure, "failure");
   if (why && self.buffer->feeder() != nullptr) self.buffer->feeder()->count_failure();
   if (const auto handling = std::exchange(self.handling, {})) {
     self.took = runtime::mono_now() - self.began;
-    handling->finish(why);
+    why&& gives_up ? handling->give_up(*why) : handling->finish(why);
   }
 }
 
@@ -153,7 +153,7 @@ void bind_event_reader(py::module_& module) {
            })
       .def("poll", poll_event)
       .def("begin", begin_handling)
-      .def("finish", finish_handling)
+      .def("finish", finish_handling, py::arg("failure"), py::arg("gives_up") = false)
       .def("discard", discard_events)
       .def("drain",
            [](const ReaderObject& self) {

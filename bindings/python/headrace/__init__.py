@@ -71,6 +71,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from . import outbox as outbox
     from . import testing as testing
+    from ._channel import Channel, EncodedEvent
+    from ._channel_subscriptions import AsyncChannelSubscription, ChannelSubscription
     from ._connect import connect
     from ._durable import (
         Committed,
@@ -119,6 +121,8 @@ if TYPE_CHECKING:
     from ._workflow_spec import WorkflowSpec
 
 _LAZY = {
+    "_channel": "Channel EncodedEvent",
+    "_channel_subscriptions": "AsyncChannelSubscription ChannelSubscription",
     "_connect": "connect",
     "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Replayed Stored "
     "Transaction",
@@ -167,8 +171,11 @@ if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every mis
 
 __all__ = [
     "App",
+    "AsyncChannelSubscription",
     "AsyncTask",
     "Cancel",
+    "Channel",
+    "ChannelSubscription",
     "Client",
     "Closed",
     "Committed",
@@ -177,6 +184,7 @@ __all__ = [
     "Declarer",
     "DestinationInfo",
     "Durable",
+    "EncodedEvent",
     "Error",
     "Evaluator",
     "Event",

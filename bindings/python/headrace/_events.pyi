@@ -192,8 +192,11 @@ class _Reader:
     def begin(self) -> Event | None:
         """Like `poll()`, but a request or durable event stays open until `finish()`."""
 
-    def finish(self, failure: str | None, /) -> None:
-        """Reports that the handler has returned, or has failed with this error."""
+    def finish(self, failure: str | None, gives_up: bool = False) -> None:
+        """Reports that the handler has returned, or has failed with this error.
+
+        With `gives_up`, a failed durable event gets no further attempt.
+        """
 
     def drain(self) -> None:
         """Accepts no more events, and closes the buffer once it has the accepted events."""

@@ -87,7 +87,7 @@ def test_a_numpy_scalar_is_accepted_for_a_number_of_python():
         (np.ndarray, np.ma.masked_array([1.0]), "found MaskedArray"),
         (np.int8, 128, "out of range"),
         (np.float32, 1e300, "out of range"),
-        (Any, np.arange(2), "annotate the value as ndarray"),
+        (Any, np.ma.masked_array([1.0]), "found MaskedArray"),
         (NDArray[np.object_], None, "dtype object"),
         (bytes, memoryview(OBJECT_ARRAYS[0]), "addresses of Python objects"),
         *((np.ndarray, array, "addresses of Python objects") for array in OBJECT_ARRAYS),
@@ -103,7 +103,7 @@ def test_a_wrong_numpy_value_is_refused(annotation, value, message):
     [
         ("|O", [1], "addresses of Python objects"),
         ([["thing", "|O"]], [1], "addresses of Python objects"),
-        ("<f8", [2], "invalid ndarray"),
+        ("<f8", [2], "expected 16 bytes of data, found 8"),
         ("<f4", [1], "expected 4 bytes of data, found 8"),
         ("nonsense", [1], "invalid ndarray"),
     ],

@@ -12,12 +12,12 @@ import pytest
 
 TYPED = """\
 from decimal import Decimal
-from typing import Any, AsyncIterable, Iterable, Iterator
+from typing import Any, AsyncIterable, Iterable, Iterator, NamedTuple
 
 from typing_extensions import assert_type
 
 import headrace
-from headrace import JobFailed, TaskHandle, Workflow, gather
+from headrace import JobFailed, TaskHandle, Workflow, aio, gather
 
 app = headrace.App("shop", defaults={"retry_on": OSError}, queues={"mail": {"rate": "1/s"}})
 headrace.App("shop", defaults={"backoff": [1]})  # wrong
@@ -164,6 +164,27 @@ async def use_different_results() -> None:
     gather(a, b).then(mixed, "1")  # wrong
     gather(a, b).then(mail, to="me")  # wrong
     gather(a, total)  # wrong
+
+class Frame(NamedTuple):
+    number: int
+
+frames = headrace.Channel("lab.frame", Frame)
+
+def show_frame(frame: Frame, event: headrace.Event) -> None: ...
+def show_text(text: str) -> None: ...
+
+async def use_channel(node: headrace.Node, client: aio.Client) -> None:
+    assert_type(frames.publish(node, Frame(1), retain=True), headrace.Published)
+    assert_type(await frames.publish_durable(client, Frame(1), require=1), headrace.Stored)
+    assert_type(next(frames.subscribe(node, where="number > 1")), Frame)
+    assert_type(frames.subscribe(node, show_frame), headrace.Registration)
+    assert_type(await frames.subscribe(client, show_frame), aio.Registration)
+    async for frame in frames.subscribe(client):
+        assert_type(frame, Frame)
+    node.transaction().publish(**frames.encode(Frame(1)))
+    frames.publish(node, "frame")  # wrong
+    frames.publish(node, Frame(1), durable=True)  # wrong
+    frames.register(node, show_text)  # wrong
 """
 
 

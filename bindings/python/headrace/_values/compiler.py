@@ -18,7 +18,7 @@ from .._annotations import annotations_of, signature_of
 from .._headrace import Ext, JobFailed
 from . import scalars
 from .containers import UNTYPED, Entries, Failure, FixedTuple, Items, Paged
-from .converter import Converter, Unsupported, real_class
+from .converter import Converter, Unsupported, large_data_advice, real_class
 from .corrections import without_corrections
 from .numpy_values import numpy_converter
 from .records import Record, Registered, TypedKeys
@@ -374,7 +374,7 @@ def _standard_class(cls: type) -> Converter | None:
 
 
 def _register_advice(cls: type) -> str:
-    return (
+    return large_data_advice(cls) or (
         f"pass an ID instead, or call headrace.register_type({cls.__name__}, encode=..., "
         "decode=...)"
     )

@@ -8,13 +8,17 @@ from datetime import datetime
 from typing import Any
 
 from .._headrace import Ext
-from .converter import Converter, Mismatch, type_name
+from .array_form import MARKER, array_fields, as_list, compacted
+from .converter import Converter, Mismatch, large_data_advice, type_name
+from .numpy_values import any_array
 from .scalars import Binary, DateTime, Int, exact_float, is_lazy_text, is_numpy
 
 Convert = Callable[[Any], Any]
 
 _PAIRS = "$pairs"
 """Begins the list of pairs of an untyped mapping that has a key which is not a str."""
+_LONG_LIST = 32
+_CONTAINERS = frozenset((dict, list))
 
 
 def _each(convert: Convert, items: Any) -> list[Any]:
@@ -82,10 +86,10 @@ class Items(Converter):
                 plain.sort()
             except TypeError:
                 plain.sort(key=repr)
-        return plain
+        return plain if len(plain) < _LONG_LIST else compacted(plain)
 
     def decode(self, plain: Any) -> Any:
-        if type(plain) is not list:
+        if type(plain) is not list and type(plain := as_list(plain)) is not list:
             raise self.wrong_type(plain, "list")
         items = _each(self.item.decode, plain)
         try:
@@ -255,7 +259,7 @@ class Untyped(Converter):
         if isinstance(value, str):
             return str.__str__(value)
         if isinstance(value, bytes | bytearray | memoryview):
-            return _BYTES.encode(value)
+            return _BYTES.to_bytes(value)
         if isinstance(value, datetime) and value.utcoffset() is not None:
             return _DATETIME.encode(value)
         if isinstance(value, float) or is_numpy(value, "floating"):
@@ -264,13 +268,22 @@ class Untyped(Converter):
             return value.item()
         if is_lazy_text(value):
             return str.__str__(str(value))
-        raise Mismatch(
-            f"cannot store {type_name(value)} without its type; annotate the value as "
-            f"{type_name(value)}, or pass None, bool, int, float, str, bytes, list or dict"
+        if is_numpy(value, "ndarray"):
+            return {MARKER: any_array().encode(value)}
+        advice = large_data_advice(type(value)) or (
+            f"annotate the value as {type_name(value)}, or pass None, bool, int, float, str, "
+            "bytes, list or dict"
         )
+        raise Mismatch(f"cannot store {type_name(value)} without its type; {advice}")
 
     def decode(self, plain: Any) -> Any:
-        return plain
+        if type(plain) is list:
+            return plain if _CONTAINERS.isdisjoint(map(type, plain)) else _each(self.decode, plain)
+        if type(plain) is not dict or _CONTAINERS.isdisjoint(map(type, plain.values())):
+            return plain
+        if MARKER in plain and array_fields(plain) is not None:
+            return any_array().decode(plain)
+        return {key: self.decode(item) for key, item in plain.items()}
 
 
 class _PlainKey(Untyped):
@@ -301,9 +314,7 @@ class _Loose(Untyped):
                 return {key: self.decode(item) for key, item in plain[1:]}
             except TypeError as error:  # A key is not hashable.
                 raise self.rejected(error) from None
-        if type(plain) is dict:
-            return {key: self.decode(item) for key, item in plain.items()}
-        return [self.decode(item) for item in plain] if type(plain) is list else plain
+        return super().decode(plain)
 
 
 _TEXT_KEY = _TextKey()

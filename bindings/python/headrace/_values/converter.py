@@ -81,6 +81,13 @@ def type_name(value: object) -> str:
     return "None" if value is None else real_class(type(value)).__name__
 
 
+def large_data_advice(cls: type) -> str:
+    """Returns what to do with a table of pandas or Polars, and nothing for any other class."""
+    if cls.__name__ not in ("DataFrame", "Series"):
+        return ""
+    return 'save it in a file and pass the path, as in "Large data" in docs/guides/tasks.md'
+
+
 def real_class(cls: type) -> Any:
     """Returns date or datetime for the subclass that freezegun puts in its place."""
     return cls.__mro__[1] if cls.__module__ == "freezegun.api" else cls

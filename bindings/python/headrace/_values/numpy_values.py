@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+import importlib
 import math
 import sys
-from typing import Any, get_args, get_origin
+from typing import Any, NamedTuple, get_args, get_origin
 
+from .array_form import (
+    LARGE_BYTES,
+    MARKER,
+    SentPayload,
+    data_of,
+    event_payload,
+    only_own_forms,
+    own_forms_only,
+)
 from .converter import REJECTIONS, Converter, Mismatch, Unsupported
+from .numpy_casts import cast, from_lists
 from .scalars import Bool, Float, Int
 
 _OBJECTS = "holds addresses of Python objects; use a numeric or fixed-width dtype, or pass a list"
+_MOST_DIMENSIONS = 64  # As in numpy 2.
 
 
 def numpy_converter(cls: type, arguments: tuple[Any, ...]) -> Converter | None:
@@ -28,6 +40,15 @@ def numpy_converter(cls: type, arguments: tuple[Any, ...]) -> Converter | None:
         if dtype.kind in "biuf" and dtype.itemsize <= 8:
             return Number(numpy, cls)
     return Scalar(numpy, cls)
+
+
+def any_array() -> Converter:
+    """Returns the converter for an array that has no annotation."""
+    try:
+        numpy = importlib.import_module("numpy")
+    except ImportError:
+        raise Mismatch("the value is an array, so this program needs numpy; install it") from None
+    return Array(numpy, numpy.generic)
 
 
 def _element_type(numpy: Any, arguments: tuple[Any, ...]) -> Any:
@@ -67,6 +88,13 @@ class Number(Converter):
         return number
 
 
+class _Layout(NamedTuple):
+    text: Any
+    shape: list[int]
+    dtype: Any
+    size: int
+
+
 class Array(Converter):
     """An array, stored as its dtype, its shape and its bytes in row-major order."""
 
@@ -75,6 +103,7 @@ class Array(Converter):
         self.name = "ndarray" if element is numpy.generic else f"NDArray[{element.__name__}]"
         self._numpy = numpy
         self._element = element
+        self._last_layout: _Layout | None = None  # The frames of a stream have the same layout.
 
     def encode(self, value: Any) -> Any:
         # Other subclasses have state that would be lost, such as a mask.
@@ -85,25 +114,57 @@ class Array(Converter):
             dtype = _as_lists(value.dtype.descr) if value.dtype.names else value.dtype.str
         except ValueError as error:  # The fields overlap.
             raise self.rejected(error) from None
-        return {"data": value.tobytes(), "dtype": dtype, "shape": list(value.shape)}
+        payload = event_payload.get()
+        if type(payload) is not SentPayload or value.nbytes < LARGE_BYTES:
+            return {"data": value.tobytes(), "dtype": dtype, "shape": list(value.shape)}
+        data = memoryview(self._numpy.ascontiguousarray(value).reshape(-1).view("u1"))
+        return {"dtype": dtype, "offset": payload.add(value, data), "shape": list(value.shape)}
 
     def decode(self, plain: Any) -> Any:
-        match plain:
-            case {"dtype": str() | list() as text, "shape": list(shape), "data": bytes(data)}:
-                pass
-            case _:
-                raise self.wrong_type(plain, "a dict with dtype, shape and data")
+        numpy = self._numpy
+        if own_forms_only.get():
+            array = self._read(plain)
+            self._check(array.dtype)
+        else:
+            if type(plain) is list:
+                array = from_lists(numpy, plain, self._read)
+            elif type(plain) is bytes and numpy.issubdtype(numpy.uint8, self._element):
+                array = numpy.frombuffer(bytearray(plain), numpy.uint8)
+            else:
+                array = self._read(plain)
+            if not issubclass(array.dtype.type, self._element):
+                array = cast(numpy, array, self._element)
+        if event_payload.get() is not None:  # Writing must not work only for small events.
+            array.setflags(write=False)
+        return array
+
+    def _read(self, plain: Any) -> Any:
+        """Returns the array in the stored dtype. An array in an event's payload is not copied."""
+        fields = plain.get(MARKER, plain) if type(plain) is dict else None
+        if type(fields) is not dict or "dtype" not in fields or "shape" not in fields:
+            raise self.wrong_type(plain, "a dict with dtype, shape and data")
+        text, shape, layout = fields["dtype"], fields["shape"], self._last_layout
         try:
-            dtype = self._numpy.lib.format.descr_to_dtype(_as_descr(text))
-            self._check(dtype)
-            array = self._numpy.ndarray(shape, dtype, bytearray(data))
+            if layout is None or layout.text != text or layout.shape != shape:
+                layout = self._last_layout = self._layout_of(text, shape)
+            data = data_of(fields, layout.size)
+            buffer = bytearray(data) if type(data) is bytes else data
+            return self._numpy.ndarray(shape, layout.dtype, buffer)
         except (*REJECTIONS, SyntaxError) as error:
             raise self.rejected(error) from None
-        if array.nbytes != len(data):
-            raise Mismatch(f"expected {array.nbytes} bytes of data, found {len(data)}")
-        if array.size > len(data):  # A copy into another dtype could fill all memory.
+
+    def _layout_of(self, text: Any, shape: Any) -> _Layout:
+        dtype = self._numpy.lib.format.descr_to_dtype(_as_descr(text))
+        if dtype.hasobject:
+            raise Mismatch(f"an array of dtype {dtype} {_OBJECTS}")
+        if type(shape) is not list or not all(type(each) is int and each >= 0 for each in shape):
+            raise Mismatch(f"invalid shape {shape!r:.80}")
+        if len(shape) > _MOST_DIMENSIONS:  # The product of a million lengths would take minutes.
+            raise Mismatch(f"the shape has {len(shape)} dimensions")
+        count = math.prod(shape)
+        if count > 0 and dtype.itemsize == 0:  # A copy into another dtype could fill all memory.
             raise Mismatch(f"the dtype {dtype} has no size")
-        return array
+        return _Layout(text, [*shape], dtype, count * dtype.itemsize)
 
     def _check(self, dtype: Any) -> None:
         if dtype.hasobject:
@@ -127,7 +188,8 @@ class Scalar(Converter):
         return self._array.encode(self._numpy.asarray(value))
 
     def decode(self, plain: Any) -> Any:
-        array = self._array.decode(plain)
+        with only_own_forms():
+            array = self._array.decode(plain)
         if array.ndim:
             raise self.wrong_type(array)
         return array[()]

@@ -97,7 +97,7 @@ class Registered(Converter):
         except Mismatch as mismatch:
             raise Mismatch(
                 f"the encode= function of {self.name} must return only None, bool, int, float, "
-                "str, bytes, lists, and dicts with str keys"
+                "str, bytes, numpy arrays, lists, and dicts with str keys"
             ) from mismatch
         except REJECTIONS as error:
             raise self.rejected(error) from error
@@ -109,7 +109,7 @@ class Registered(Converter):
         if (known := originals.get()) and (self.cls, repr(plain)) in known:
             return known[self.cls, repr(plain)]
         try:
-            return self._decode(plain)
+            return self._decode(UNTYPED.decode(plain))
         except REJECTIONS as error:
             raise self.rejected(error) from error
 

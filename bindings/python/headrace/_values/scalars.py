@@ -11,6 +11,7 @@ from enum import Enum, Flag
 from typing import Any
 
 from .._times import parse_datetime, parse_time
+from .array_form import LARGE_BYTES, as_bytes, compacted
 from .converter import REJECTIONS, Converter, Mismatch, real_class, type_name
 
 
@@ -113,6 +114,10 @@ class Binary(Converter):
         self.is_plain = cls is bytes
 
     def encode(self, value: Any) -> Any:
+        plain = self.to_bytes(value)
+        return plain if len(plain) < LARGE_BYTES else compacted(plain)
+
+    def to_bytes(self, value: Any) -> bytes:
         if not isinstance(value, bytes | bytearray | memoryview):
             raise self.wrong_type(value)
         # The names of a structured format stand between colons.
@@ -121,7 +126,7 @@ class Binary(Converter):
         return bytes(value)
 
     def decode(self, plain: Any) -> Any:
-        if type(plain) is not bytes:
+        if type(plain) is not bytes and type(plain := as_bytes(plain)) is not bytes:
             raise self.wrong_type(plain, "bytes")
         return self.cls(plain)
 

@@ -6,6 +6,7 @@ import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from .array_form import own_forms_only
 from .converter import Converter, Mismatch
 
 _TAGGED = {"$type", "$value"}
@@ -53,7 +54,14 @@ class OneOf(Converter):
 
     def encode(self, value: Any) -> Any:
         if (member := self._plain.get(type(value))) is not None:
-            return member.encode(value)
+            return value if type(value) is bytes else member.encode(value)
+        token = own_forms_only.set(True)
+        try:
+            return self._encode(value)
+        finally:
+            own_forms_only.reset(token)
+
+    def _encode(self, value: Any) -> Any:
         mismatches = []
         is_iterator = self._iterates and isinstance(value, Iterator)
         for tag, member in sorted(self._members.items(), key=lambda each: _rank(each[1], value)):
@@ -76,6 +84,19 @@ class OneOf(Converter):
             if member is None:
                 raise Mismatch(f"expected {self.name}, found {plain['$type']!s:.80}")
             return member.decode(plain["$value"])
+        # The sender has left out the tag because only one member writes this form. Only if no
+        # member does, the form may be that of another type, such as a list for an array.
+        token = own_forms_only.set(True)
+        try:
+            return self._decode(plain)
+        except Mismatch:
+            if token.old_value is True:
+                raise
+        finally:
+            own_forms_only.reset(token)
+        return self._decode(plain)
+
+    def _decode(self, plain: Any) -> Any:
         mismatches = []
         for member in self._members.values():
             try:

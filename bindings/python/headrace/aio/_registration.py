@@ -129,7 +129,7 @@ class Registration:
     def _fail(self, error: BaseException) -> None:
         """Passes the error to the requester or the durable registration, and reports it."""
         line, _ = _failure.describe(error, 1024)
-        self._reader.finish(line)
+        self._reader.finish(line, hasattr(error, "_is_undecodable_event"))  # See _channel.py.
         asyncio.get_running_loop().call_exception_handler(
             {"message": f"the handler of an event at {self._topic} failed", "exception": error}
         )
