@@ -6,6 +6,7 @@
 
 #include "tools/bench/cluster/replicas.h"
 #include "tools/bench/events/events_python.h"
+#include "tools/bench/events/frames.h"
 #include "tools/bench/events/latency.h"
 #include "tools/bench/events_zenoh_program.h"
 #include "tools/bench/jobs/queue_jobs.h"
@@ -215,19 +216,22 @@ std::vector<HeadlineNeed> headline_needs(const HeadlineSetup& setup) {
   const auto package = [&](const char* name, const char* check) {
     return [=] { return package_version(name, check, setup); };
   };
-  return {{"redis", "Redis", server(redis_peer())},
-          {"nats", "Core NATS", server(core_nats_peer())},
-          {"jetstream", "NATS JetStream", server(jetstream_peer())},
-          {"zenoh", "Zenoh", package("eclipse-zenoh", "import zenoh")},
-          {"python", "Headrace for Python", package("headrace", "import headrace")},
-          {"view", "Event.view", package("headrace", "import headrace; headrace.Event.view")}};
+  return {
+      {"redis", "Redis", server(redis_peer())},
+      {"nats", "Core NATS", server(core_nats_peer())},
+      {"jetstream", "NATS JetStream", server(jetstream_peer())},
+      {"zenoh", "Zenoh", package("eclipse-zenoh", "import zenoh")},
+      {"python", "Headrace for Python", package("headrace", "import headrace")},
+      {"pyzmq", "pyzmq", package("pyzmq", "import numpy, zmq")},
+      {"numpy", "Arrays in Python", package("numpy", "import numpy; from headrace import Channel")},
+      {"view", "Event.view", package("headrace", "import headrace; headrace.Event.view")}};
 }
 
 std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setup) {
   const HeadlineMaker make(setup);
   const std::string rate = std::to_string(kHeadlineRateLimit) + "/s";
   constexpr std::size_t k64KiB = 64 * kHeadlineKiB;
-  return {
+  std::vector<HeadlineMeasurement> all{
       {"client_adds", make.jobs({.workers = 0, .client = true})},
       {"redis_adds", make.redis({.workers = 0}), "redis"},
       {"embedded_jobs", make.jobs({})},
@@ -280,6 +284,10 @@ std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setu
       {"replicated_jobs", make.replica_set(true)},
       {"jetstream_jobs", make.jetstream(), "jetstream"},
   };
+  constexpr std::uint64_t kFramesBytes = 4'000'000'000;
+  for (const FramesCase& one : frames_cases(setup, kFramesBytes))
+    all.push_back({one.name, [one] { return measure_frames(one.options); }, one.need});
+  return all;
 }
 
 std::vector<HeadlineRow> headline_rows() {
@@ -298,7 +306,7 @@ std::vector<HeadlineRow> headline_rows() {
   };
   const HeadlineBaseline plain_queue{"A plain queue", {"queue_plain"}};
   constexpr auto kTime = HeadlineUnit::kMicroseconds;
-  return {
+  std::vector<HeadlineRow> rows{
       {"jobs", "client_adds", "Adds through a client", "client_adds", redis("redis_adds")},
       {"jobs", "client_jobs", "Added through a client and run", "client_jobs", redis("redis_jobs")},
       {"jobs", "embedded_jobs", "Added by an embedded owner and run", "embedded_jobs",
@@ -369,6 +377,8 @@ std::vector<HeadlineRow> headline_rows() {
       {"replicas", "replicas_jetstream", "Jobs in a replica set", "replicated_jobs",
        peer("NATS JetStream")("jetstream_jobs")},
   };
+  std::ranges::copy(frames_rows(), std::back_inserter(rows));
+  return rows;
 }
 
 bool is_in_group(const HeadlineRow& row, const std::string& group) {

@@ -62,11 +62,14 @@ class Pipe final {
   std::array<int, 2> ends_{};
 };
 
-// Replaces the calling process with the interpreter, in the given role. Returns only on failure.
+// Replaces the calling process with the interpreter, in the given role, or runs `pair.first`.
 Result<void> become(const PythonPair& pair, const char* role, int input, int output, int errors) {
   ::dup2(input, STDIN_FILENO);
   ::dup2(output, STDOUT_FILENO);
   ::dup2(errors, STDERR_FILENO);
+  const bool is_first = role == pair.roles.front();
+  pair.machines.enter(is_first ? 0 : 1);
+  if (is_first && pair.first) return pair.first();
   std::vector<const char*> words{pair.interpreter.c_str(), "-c", pair.program, role};
   for (const auto& argument : pair.arguments) words.push_back(argument.c_str());
   words.push_back(nullptr);

@@ -22,6 +22,8 @@ struct PythonPair {
   bool pin;
   const char* what;     // The label of the progress bar.
   std::uint64_t count;  // The progress at completion.
+  Machines machines{};  // Each role runs on the machine with its number.
+  Crew::Role first{};   // Replaces the first Python process, and writes to standard output too.
 };
 
 // The Python of build/venv (see tools/setup) if this program is in that build, or else python3.

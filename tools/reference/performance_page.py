@@ -6,7 +6,7 @@ headrace bench all --lan --json | python3 tools/reference/performance_page.py
 docs/internals/benchmarks.md#under-load has the commands for the tables of load_report.py.
 
 A table stays as it is if the report has no row for it. With `--only small`, the report therefore
-replaces only the table of small events. With `--lan`, the report replaces only the LAN table.
+replaces only the table of small events. With `--lan`, the report replaces only the LAN tables.
 """
 
 import argparse
@@ -33,6 +33,7 @@ GROUPS = {
     "replicas": "Replica sets",
 }
 SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
+FRAME_SYSTEMS = {"pyzmq": "pyzmq", "zenoh": "Zenoh"}
 SMALL_SYSTEMS = {"nats": "NATS"}
 LAN_SYSTEMS = {"redis": "Redis", "nats": "NATS", "jetstream": "NATS"}
 UNITS = {"us": " µs", "per_s": "/s", "mbit_per_s": " Mbit/s", "ms": " ms", "s": " s", "mb": " MB"}
@@ -339,6 +340,8 @@ def main() -> None:
     try:
         report = json.load(sys.stdin)
         rows = [] if "load" in report else report["rows"]
+        frames = [row for row in rows if row["group"] == "frames"]
+        rows = [row for row in rows if row not in frames]
         small = [row for row in rows if row["small"]]
         others = [row for row in rows if not row["small"]]
     except (ValueError, KeyError):
@@ -347,9 +350,13 @@ def main() -> None:
     for name, reports in report.get("load", {}).items():
         part = LOAD_TABLES[name](reports) + load_caption(report)
         text = with_part(text, f"table of {name}", part)
-    if "lan" in report:
+    if frames:
+        place = "on a LAN" if "lan" in report else "on one machine"
+        part = f"{table_with_ranges(frames)}\n{caption(report, FRAME_SYSTEMS)}"
+        text = with_part(text, f"table of frames {place}", part)
+    if "lan" in report and rows:
         notes = link_caption(report["lan"]) + caption(report, LAN_SYSTEMS)
-        text = with_part(text, "LAN table", f"{table_with_ranges(report['rows'])}\n{notes}")
+        text = with_part(text, "LAN table", f"{table_with_ranges(rows)}\n{notes}")
         small = others = []
     if small:
         part = f"{table_with_ranges(small)}\n{caption(report, SMALL_SYSTEMS)}"

@@ -13,4 +13,4 @@ endfunction()
 headrace_bench_checks(ci limits events jobs mesh gateway lan neighbours headline bad_input)
 headrace_bench_checks(regular stall stall_in_the_background killed latency jobs_by_client jobs_standing jobs_in_queues
                       backlog backlog_kinds turns outbox relay travel schedules idle mesh_restart compare table join secure
-                      compare_secure user_credentials console replicas leaves)
+                      compare_secure user_credentials console replicas leaves frames)

@@ -419,8 +419,8 @@ def headline():
             assert any(package in note for note in report["skipped"]), report["skipped"]
         assert any(note.startswith("Core NATS was skipped") for note in report["skipped"]), report["skipped"]
         for row in report["rows"]:
-            assert (row["headrace"] is None) == (row["group"] == "python"), row
-            if row["against"] in ("Redis Streams", "Zenoh", "NATS JetStream", "NATS over TCP"):
+            assert (row["headrace"] is None) == (row["group"] in ("python", "frames")), row
+            if row["group"] == "frames" or row["against"] in ("Redis Streams", "Zenoh", "NATS JetStream", "NATS over TCP"):
                 assert row["baseline"] is None and row["ratio"] is None, row
             else:
                 assert math.isclose(row["ratio"], row["headrace"] / row["baseline"]), row
@@ -433,6 +433,16 @@ def headline():
         for words in "Adds through a client", "SPREAD", "Rounds: 2", "Redis was skipped":
             assert words in done.stdout, done.stdout
         assert "Events" not in done.stdout
+    in_scratch(check)
+
+
+def frames():
+    """Typed and raw frames arrive whole, on one machine and on the LAN."""
+    def check(folder):
+        for lan in [[], ["--lan"]] if os.geteuid() == 0 else [[]]:
+            report = measure("all", *lan, "--only", "frames_vga_raw", "--shrink", "1000", "--rounds", "1", "--dir", folder)
+            [row] = report["rows"]
+            assert row["headrace"] > 0 and row["baseline"] > 0 and report["failed"] == [], report
     in_scratch(check)
 
 
@@ -520,5 +530,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, leaves, jobs_in_queues, headline, lan, neighbours, backlog_kinds, gateway)}
+                        replicas, leaves, jobs_in_queues, headline, lan, frames, neighbours, backlog_kinds, gateway)}
 CHECKS[sys.argv[2]]()

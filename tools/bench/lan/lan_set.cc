@@ -6,6 +6,7 @@
 
 #include "tools/bench/cluster/replicas.h"
 #include "tools/bench/events/events.h"
+#include "tools/bench/events/frames.h"
 #include "tools/bench/events/latency.h"
 #include "tools/bench/jobs/jobs.h"
 #include "tools/bench/lan/lan_measurement.h"
@@ -69,6 +70,15 @@ class LanMaker final {
     return {one_way(), [options](const Machines& machines) {
               const auto rate = measure_push_pull(placed(options, machines), {});
               return lan_rate(rate, options.messages, options.size);
+            }};
+  }
+
+  static LanWork frames(const FramesOptions& options) {
+    return {one_way(), [options](const Machines& machines) {
+              return measure_frames(placed(options, machines)).map([&](double per_s) {
+                const auto count = static_cast<double>(options.count);
+                return LanFigure{per_s, options.count * options.bytes(), count / per_s};
+              });
             }};
   }
 
@@ -241,6 +251,10 @@ std::vector<HeadlineMeasurement> lan_measurements(const HeadlineSetup& setup) {
   add("replicated_jobs", make.replica_set(true));
   add("jetstream_jobs", make.jetstream(), "jetstream");
 
+  // As many frames as the link carries in two seconds.
+  for (const FramesCase& one : frames_cases(setup, link.mbit_per_s * 250'000))
+    all.push_back(on_lan(one.name, link, LanMaker::frames(one.options), one.need));
+
   all.push_back(on_lan(kLinkSlowRoundTrip, slow, make.tcp_round_trip(slow)));
   all.push_back(on_lan("worker_empty", slow, empty_jobs));
   all.push_back(on_one_machine("worker_empty_loopback", empty_jobs));
@@ -289,6 +303,7 @@ std::vector<HeadlineRow> lan_rows() {
       "worker_empty_loopback", false);
   add("worker_1ms", "Jobs of 1 ms over the slow link", "worker_1ms", "One machine",
       "worker_1ms_loopback", false);
+  std::ranges::copy(frames_rows(), std::back_inserter(rows));
   return rows;
 }
 
