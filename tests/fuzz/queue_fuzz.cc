@@ -25,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   job::TaskTable tasks;
   static_cast<void>(tasks.read(options));
   static_cast<void>(tasks.read({{"topic", "t"}, {"options", options}}));
-  HEADRACE_CHECK(retry_delay(tasks.backoff_of("t", queue), 1000, 0.5) >= Millis{});
+  HEADRACE_CHECK(job::retry_delay(tasks.backoff_of("t", queue), 1000, 0.5) >= Millis{});
   if (const job::TaskOptions* task = tasks.find("t", {})) {
     HEADRACE_CHECK(task->priority.value_or(0) <= 9);
     HEADRACE_CHECK(task->time_limit >= Millis{} && task->soft_time_limit >= Millis{});

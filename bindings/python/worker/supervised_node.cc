@@ -18,6 +18,7 @@
 #include "bindings/python/worker/standard_streams.h"
 #include "core/base/words.h"
 #include "nodes/control/fan_out.h"
+#include "nodes/runtime/setup.h"
 #include "nodes/threads/thread.h"
 #include "transport/address.h"
 
