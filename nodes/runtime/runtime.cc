@@ -397,6 +397,19 @@ void Runtime::shut_down(MonoTime drained_by) {
   if (has_started_) loop_->join(kLinger);
   private_name_.reset();
   if (plane_) plane_->end_shared_memory();
+  std::unique_lock callbacks_lock(slots_mutex_);
+  const auto callbacks = std::move(on_closed_);
+  callbacks_lock.unlock();
+  for (const auto& weak : callbacks) {
+    if (const auto callback = weak.lock()) (*callback)();
+  }
+}
+
+void Runtime::on_closed(std::weak_ptr<const std::function<void()>> callback) {
+  if (!usable()) return;
+  const std::lock_guard lock(slots_mutex_);
+  std::erase_if(on_closed_, [](const auto& one) { return one.expired(); });
+  on_closed_.push_back(std::move(callback));
 }
 
 // Those that are left find every call closed. Whoever returns now is not heard any more.

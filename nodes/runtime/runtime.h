@@ -92,6 +92,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler,
                                                   bool one_thread);
+  void on_closed(std::weak_ptr<const std::function<void()>> callback);  // See headrace/task.h.
   void shorten_drain(MonoTime drained_by) { drain_limit_ = std::min(drain_limit_.load(), drained_by); }
   std::vector<std::string> abandoned_jobs();  // See setup.h.
   void warn_of_unprotected_authority();       // See setup.h.
@@ -165,6 +166,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::atomic<bool> has_looked_for_authority_{false};
   std::mutex slots_mutex_;
   std::vector<std::weak_ptr<Slots>> slots_;  // of all consumers; guarded by slots_mutex_
+  std::vector<std::weak_ptr<const std::function<void()>>> on_closed_;  // guarded by slots_mutex_
   std::vector<std::string> abandoned_jobs_;  // guarded by slots_mutex_
   const std::shared_ptr<std::atomic<std::size_t>> open_results_ =
       std::make_shared<std::atomic<std::size_t>>(0);

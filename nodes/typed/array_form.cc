@@ -34,13 +34,13 @@ std::optional<std::size_t> product_of(const ArrayShape& shape, std::size_t facto
   return factor;
 }
 
-// Python wraps an array in this marker where no annotation names the array's type.
+// Tells an array from a dict for a Python reader without an annotation, and names what was sent.
+constexpr const char* kArrayMarker = "$array";
+
 const ParamSet* fields_of_array(const Value& value) {
   const auto* map = value.get_if<ParamSet>();
-  if (map != nullptr && map->size() == 1 && map->contains("$array"))
-    map = map->begin()->value.get_if<ParamSet>();
-  const bool has_fields = map != nullptr && map->size() == 3 && map->contains("dtype") &&
-                          map->contains("shape") &&
+  const bool has_fields = map != nullptr && map->size() == (map->contains(kArrayMarker) ? 4 : 3) &&
+                          map->contains("dtype") && map->contains("shape") &&
                           (map->contains("data") || map->contains("offset"));
   return has_fields ? map : nullptr;
 }
@@ -109,8 +109,8 @@ void check_element_count(const ArrayShape& shape, std::size_t count) {
 Value StoredArray::element(std::size_t index) const {
   std::array<char, 8> bytes{};
   const BytesView stored = data.substr(index * type.size, type.size);
-  is_swapped ? std::ranges::reverse_copy(stored, bytes.begin()).out
-             : std::ranges::copy(stored, bytes.begin()).out;
+  std::ranges::copy(stored, bytes.begin());
+  if (is_swapped) std::ranges::reverse(std::span(bytes).first(type.size));
   if (type.kind == 'b') return bytes[0] != 0;
   const bool is_float = type.kind == 'f', is_signed = type.kind == 'i';
   switch (type.size) {
@@ -176,7 +176,7 @@ Result<void> restore_arrays(Value& value, const Path& path) {
   }
   const auto* map = value.get_if<ParamSet>();
   if (map == nullptr) return {};
-  if (fields_of_array(value) == map && map->contains("offset")) {
+  if (is_array_form(value) && map->contains(kArrayMarker) && map->contains("offset")) {
     const auto array = read_array(value, path);
     if (!array) return fail(array.error());
     ParamSet whole = *map;
@@ -222,10 +222,10 @@ Bytes PayloadArrays::joined() const {
   return payload;
 }
 
-Value Writer::array(ElementType type, const ArrayShape& shape, BytesView data) {
+Value Writer::array(ElementType type, const ArrayShape& shape, BytesView data, const char* origin) {
   const std::string dtype{type.size == 1 ? '|' : kNativeOrder, type.kind,
                           static_cast<char>('0' + type.size)};
-  ParamSet fields;
+  ParamSet fields{{kArrayMarker, origin}};
   const bool is_in_payload = payload_ != nullptr && data.size() >= kLargeArrayBytes;
   if (!is_in_payload) fields.set("data", Blob{Bytes(data)});
   fields.set("dtype", dtype);
@@ -237,7 +237,7 @@ Value Writer::array(ElementType type, const ArrayShape& shape, BytesView data) {
 std::optional<Value> Writer::vector(ElementType type, BytesView data) {
   if (limit_ == SIZE_MAX || data.size() < kLargeArrayBytes) return {};
   const std::size_t count = data.size() / type.size;
-  if (is_compact_) return array(type, {count}, data);
+  if (is_compact_) return array(type, {count}, data, "list");
   constexpr std::size_t kNumberBytes = 9;
   most_bytes_ += count * kNumberBytes;
   least_bytes_ += count * (type.kind == 'f' ? kNumberBytes : 1);
@@ -247,11 +247,41 @@ std::optional<Value> Writer::vector(ElementType type, BytesView data) {
   return {};
 }
 
+// Reverses restore_arrays(), so that a program can publish what it has received.
+Value Writer::untyped(const Value& value) {
+  if (payload_ == nullptr) return value;
+  if (const auto* items = value.get_if<Value::Array>()) return untyped(*items);
+  const auto* map = value.get_if<ParamSet>();
+  if (map == nullptr) return value;
+  const bool is_marked = is_array_form(value) && map->contains(kArrayMarker);
+  const auto* data =
+      is_marked && map->contains("data") ? map->lookup("data")->get_if<Blob>() : nullptr;
+  if (data == nullptr || data->data.size() < kLargeArrayBytes) return untyped(*map);
+  return {{kArrayMarker, *map->lookup(kArrayMarker)},
+          {"dtype", *map->lookup("dtype")},
+          {"offset", payload_->add(data->data)},
+          {"shape", *map->lookup("shape")}};
+}
+
+Value Writer::untyped(const Value::Array& items) {
+  Value::Array written;
+  written.reserve(items.size());
+  for (const Value& item : items) written.push_back(untyped(item));
+  return written;
+}
+
+Value Writer::untyped(const ParamSet& map) {
+  if (payload_ == nullptr) return map;
+  std::vector<Param> written;
+  for (const auto& [name, item] : map) written.push_back({name, untyped(item)});
+  return ParamSet(std::move(written));
+}
+
 // Only a payload has more room for bytes.
 Value Writer::blob(const Blob& blob) {
   const std::size_t size = blob.data.size();
   if (payload_ == nullptr || size < kLargeArrayBytes) return blob;
-  if (is_compact_) return array({}, {size}, blob.data);
+  if (is_compact_) return array({}, {size}, blob.data, "bytes");
   most_bytes_ += size;
   least_bytes_ += size;
   return least_bytes_ > limit_ ? Value() : Value(blob);

@@ -133,6 +133,23 @@ Result<Consumer> UntypedTask::consume(Node& node, Run run, ConsumerOptions consu
   return node.consume(std::string(topic), std::move(handler), std::move(consumer));
 }
 
+JobOutcome outcome_of_exception(const std::exception_ptr& error) {
+  std::string why = "the handler threw an exception that is not a std::exception";
+  try {
+    std::rethrow_exception(error);
+  } catch (const std::exception& thrown) {
+    why = std::string("the handler threw: ") + thrown.what();
+  } catch (...) {
+  }
+  JobOutcome outcome = JobOutcome::fail(std::move(why));
+  const_cast<JobEnd&>(outcome.end()).unintended = true;  // Programs have no way to set this.
+  return outcome;
+}
+
+void on_closed(Node& node, std::weak_ptr<const std::function<void()>> callback) {
+  EventAccess::runtime_of(node).on_closed(std::move(callback));
+}
+
 Result<Value> part_results(const RunningJob& job, Millis timeout) {
   auto parts = job.parts(timeout);
   if (!parts) return fail(parts.error());

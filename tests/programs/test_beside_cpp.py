@@ -12,6 +12,7 @@ from typing import Any
 import headrace
 import numpy as np
 import pytest
+from headrace._values import Signature
 from numpy.typing import NDArray
 from processes import PROGRAM, Process, reserved_endpoint, run_command
 from waiting import wait_for
@@ -234,6 +235,17 @@ def test_a_mistake_in_cpp_is_one_compile_error_with_the_remedy(tmp_path, code, w
     command = ["c++", "-std=c++20", "-fsyntax-only", *includes, tmp_path / "main.cc"]
     [error] = [line for line in run_command(command, code=1).stderr.split("\n") if "error:" in line]
     assert words in error
+
+
+def test_an_array_from_cpp_is_an_array_without_an_annotation(node):
+    sent = some_arrays(np.random.default_rng(1), 1_200_000)
+    plain = node.jobs.handle(forward_arrays.enqueue(sent).id).result(60)
+
+    def untyped() -> dict: ...
+
+    got = Signature(untyped).decode_result(plain)
+    np.testing.assert_array_equal(got["mask"], sent.mask, strict=True)
+    assert got["picture"] == list(sent.picture)
 
 
 def test_a_python_parent_decodes_each_part_by_its_task(node):

@@ -131,6 +131,11 @@ constexpr auto headrace_fields(const Depth* /*type*/) {
 }
 constexpr Task<Depth, int> kDescend{"lab.descend", {.max_attempts = 1}};
 
+template <typename F>
+concept Subscribes = requires(Node& node, F callback) { node.subscribe("t", callback); };
+static_assert(Subscribes<int (*)(const Event&)>);
+static_assert(!Subscribes<boost::asio::awaitable<void> (*)(const Event&)>);
+
 // A negative depth waits for a job that no worker takes.
 boost::asio::awaitable<int> descend(Node& node, Depth args) {
   if (args.depth == 0) co_return 0;

@@ -26,7 +26,10 @@ constexpr auto headrace_fields(const Holder<T>* /*type*/) {
 }
 
 Value stored_array(const char* dtype, Value::Array shape, Bytes data) {
-  return {{"dtype", dtype}, {"shape", std::move(shape)}, {"data", Blob{std::move(data)}}};
+  return {{"$array", "ndarray"},
+          {"dtype", dtype},
+          {"shape", std::move(shape)},
+          {"data", Blob{std::move(data)}}};
 }
 
 template <typename T>
@@ -45,7 +48,7 @@ std::vector<T> counting(std::size_t size) {
 struct Base {
   double value = 0;
 };
-constexpr auto headrace_fields(const Base* /*type*/) {
+[[maybe_unused]] constexpr auto headrace_fields(const Base* /*type*/) {
   return std::tuple{field("value", &Base::value)};
 }
 struct Renamed : Base {};
@@ -62,6 +65,16 @@ constexpr auto headrace_fields(const Redescribed* /*type*/) {
   return std::tuple{field("value", &Redescribed::value), field("gain", &Redescribed::gain),
                     field("extra", &Redescribed::extra), not_sent(&Redescribed::cache)};
 }
+struct Orphan : Renamed {
+  int own = 0;
+};
+[[maybe_unused]] constexpr auto headrace_fields(const Orphan* /*type*/) {
+  return std::tuple{field("own", &Orphan::own)};
+}
+template <typename T>
+constexpr bool kOmitsMembers =
+    packing::omits_members<T>(static_cast<const packing::Description<T>*>(nullptr));
+static_assert(kOmitsMembers<Orphan> && !kOmitsMembers<Redescribed> && !kOmitsMembers<Renamed>);
 static_assert(!packing::outgrows_description<Renamed>());
 static_assert(!packing::outgrows_description<Redescribed>());
 static_assert(packing::outgrows_description<Grown>());
@@ -155,6 +168,7 @@ TEST_CASE("typed: large arrays travel in the payload, which a subscriber shares"
     CHECK((must(kFrames.decode(event)).value == sent.value));
     const auto untyped = must(Channel<Holder<Value>>::decode(event)).value;
     CHECK((must(unpack<Arrays>(untyped)) == sent.value));
+    CHECK(Channel<Holder<Value>>("t").durable({7, untyped}).payload == event.bytes());
     CHECK(unpack<Holder<Arrays>>(event.params).error().message.ends_with("with a Channel"));
   }
   const auto too_large = Channel<Holder<NdArray<double>>>("t").publish(

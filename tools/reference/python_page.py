@@ -36,8 +36,8 @@ SUBJECTS = {
         Node.request_all Node.wait_listener Node.match_count Node.registrations
         Node.offer_evaluator Node.evaluator Node.loan Event Loan Published Reply Subscription
         Registration RegistrationInfo Evaluator""",
-    "Typed events": """Channel ChannelPublishOptions ChannelDurableOptions EncodedEvent
-        ChannelSubscription AsyncChannelSubscription""",
+    "Typed events": """Channel ChannelPublishOptions ChannelDurableOptions SubscribeOptions
+        RegisterOptions EncodedEvent ChannelSubscription AsyncChannelSubscription""",
     "Jobs": """Jobs JobOptions JobSpec JobHandle Node.consume Node.consumer Consumer RunningJob
         Retry HandBack GiveUp Cancel JobInfo JobDelivery Progress JobFilter JobList Tally
         OwnerInfo""",
@@ -71,9 +71,10 @@ MODULES = {
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
     Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
     _FailureHook _EnqueueHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind
-    _Returns"""
+    _Returns _OnValue"""
 # The classes that users construct. The page leaves out all other constructors.
-CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext WorkflowSpec"
+CONSTRUCTED = """App Node Channel Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext
+    WorkflowSpec"""
 
 API = read_package()
 AIO = read_modules("aio/*.py")
@@ -195,8 +196,9 @@ def flatten(
     bases: list[str] = []
     members: dict[str, Definition] = {}
     for base in cls.bases:
-        is_hidden = base in api and base not in SECTIONS
-        more_bases, more_members = flatten(api[base], api) if is_hidden else ([base], {})
+        name = base.partition("[")[0]
+        is_hidden = name in api and name not in SECTIONS
+        more_bases, more_members = flatten(api[name], api) if is_hidden else ([base], {})
         bases += [name for name in more_bases if name not in bases]
         members |= more_members
     return bases, members | cls.members

@@ -18,13 +18,12 @@ from ._values.events import EventForm
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-    from .aio._client import Client as AsyncClient
-    from .aio._events import RegisterOptions, SubscribeOptions
-    from .aio._node import Node as AsyncNode
-    from .aio._registration import Registration as AsyncRegistration
+    from . import aio
+    from ._event_options import RegisterOptions, SubscribeOptions
 
 T = TypeVar("T")
-_Handler = Callable[[T], object] | Callable[[T, Event], object]
+_OnValue = Callable[[T], object] | Callable[[T, Event], object]
+"""A callback of a channel."""
 _CONTENT_TYPE = "content-type"
 
 
@@ -102,7 +101,7 @@ class Channel(Generic[T]):
     ) -> Published: ...
     @overload
     def publish(
-        self, target: AsyncNode | AsyncClient, value: T, **options: Unpack[ChannelPublishOptions]
+        self, target: aio.Node | aio.Client, value: T, **options: Unpack[ChannelPublishOptions]
     ) -> Coroutine[Any, Any, Published]: ...
     def publish(self, target: Any, value: T, **options: Any) -> Any:
         """Publishes a best-effort event like `Node.publish()`.
@@ -119,7 +118,7 @@ class Channel(Generic[T]):
     ) -> Stored: ...
     @overload
     def publish_durable(
-        self, target: AsyncNode | AsyncClient, value: T, **options: Unpack[ChannelDurableOptions]
+        self, target: aio.Node | aio.Client, value: T, **options: Unpack[ChannelDurableOptions]
     ) -> Coroutine[Any, Any, Stored]: ...
     def publish_durable(self, target: Any, value: T, **options: Any) -> Any:
         """Publishes a durable event like `Node.publish(durable=True)`, with up to 16 MiB."""
@@ -176,16 +175,16 @@ class Channel(Generic[T]):
     ) -> ChannelSubscription[T]: ...
     @overload
     def subscribe(
-        self, target: Node, fn: _Handler[T], **options: Unpack[SubscribeOptions]
+        self, target: Node, fn: _OnValue[T], **options: Unpack[SubscribeOptions]
     ) -> Registration: ...
     @overload
     def subscribe(
-        self, target: AsyncNode | AsyncClient, fn: None = None, **options: Unpack[SubscribeOptions]
+        self, target: aio.Node | aio.Client, fn: None = None, **options: Unpack[SubscribeOptions]
     ) -> AsyncChannelSubscription[T]: ...
     @overload
     def subscribe(
-        self, target: AsyncNode | AsyncClient, fn: _Handler[T], **options: Unpack[SubscribeOptions]
-    ) -> Coroutine[Any, Any, AsyncRegistration]: ...
+        self, target: aio.Node | aio.Client, fn: _OnValue[T], **options: Unpack[SubscribeOptions]
+    ) -> Coroutine[Any, Any, aio.Registration]: ...
     def subscribe(self, target: Any, fn: Any = None, **options: Any) -> Any:
         """Receives the values like `Node.subscribe()`, whose options apply.
 
@@ -203,12 +202,12 @@ class Channel(Generic[T]):
 
     @overload
     def register(
-        self, target: Node, fn: _Handler[T], **options: Unpack[RegisterOptions]
+        self, target: Node, fn: _OnValue[T], **options: Unpack[RegisterOptions]
     ) -> Registration: ...
     @overload
     def register(
-        self, target: AsyncNode, fn: _Handler[T], **options: Unpack[RegisterOptions]
-    ) -> Coroutine[Any, Any, AsyncRegistration]: ...
+        self, target: aio.Node, fn: _OnValue[T], **options: Unpack[RegisterOptions]
+    ) -> Coroutine[Any, Any, aio.Registration]: ...
     def register(self, target: Any, fn: Any, **options: Any) -> Any:
         """Works like `subscribe()` with `fn`, but claims the events, as `Node.register()` does."""
         _check_target(target)

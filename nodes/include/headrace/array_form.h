@@ -93,10 +93,15 @@ class Writer final {
   // `limit` applies to the encoded value. Without `payload`, arrays stay inside the value.
   Writer(std::size_t limit, PayloadArrays* payload) : limit_(limit), payload_(payload) {}
 
-  Value array(ElementType type, const ArrayShape& shape, BytesView data);
+  // `origin` is the Python type that a reader without an annotation gets.
+  Value array(ElementType type, const ArrayShape& shape, BytesView data,
+              const char* origin = "ndarray");
   // Returns nothing if the caller must write the list.
   std::optional<Value> vector(ElementType type, BytesView data);
   Value blob(const Blob& blob);
+  Value untyped(const Value& value);
+  Value untyped(const Value::Array& items);
+  Value untyped(const ParamSet& map);
 
   // Call this with the result of the first attempt. If it returns true, write the value again.
   bool begin_compact_attempt(const Value& written);

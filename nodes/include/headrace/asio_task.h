@@ -71,22 +71,25 @@ struct CoroutineCall {
   std::optional<RunningJob> running{};
 };
 
-// Starts the coroutines of one consumer, for as long as the execution context exists.
+// Starts the coroutines of one consumer, until the node closes or the execution context is destroyed.
 class Spawner final {
  public:
   // The context's table holds the executor, because the executor must not outlive its context.
-  explicit Spawner(const boost::asio::any_io_executor& executor)
+  Spawner(Node& node, const boost::asio::any_io_executor& executor)
       : table_(Operations::of(executor)) {
-    const std::lock_guard lock(table_->mutex);
+    const auto tracked =
+        boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
+    std::unique_lock lock(table_->mutex);
     number_ = ++table_->last;
-    table_->open.emplace(number_,
-                         std::make_shared<boost::asio::any_io_executor>(boost::asio::prefer(
-                             executor, boost::asio::execution::outstanding_work.tracked)));
+    table_->open.emplace(number_, std::make_shared<boost::asio::any_io_executor>(tracked));
+    lock.unlock();
+    release_ = std::make_shared<const std::function<void()>>([table = table_, number = number_] {
+      const std::lock_guard until_erased(table->mutex);
+      table->open.erase(number);
+    });
+    runtime::on_closed(node, release_);  // A closed node keeps its handlers.
   }
-  ~Spawner() {
-    const std::lock_guard lock(table_->mutex);
-    table_->open.erase(number_);
-  }
+  ~Spawner() { (*release_)(); }
   Spawner(const Spawner&) = delete;
   Spawner& operator=(const Spawner&) = delete;
 
@@ -103,24 +106,15 @@ class Spawner final {
     call->running.emplace(job->deferred().job());
     table_->jobs.emplace_back(strand, job);
     boost::asio::co_spawn(strand, Call::run(call), [job](const std::exception_ptr& error) {
-      if (error) job->finish(failure_of(error));
+      if (error) job->finish(runtime::outcome_of_exception(error));
     });
     return JobOutcome::later();
   }
 
  private:
-  static JobOutcome failure_of(const std::exception_ptr& error) {
-    try {
-      std::rethrow_exception(error);
-    } catch (const std::exception& thrown) {
-      return JobOutcome::fail(std::string("the handler threw: ") + thrown.what());
-    } catch (...) {
-      return JobOutcome::fail("the handler threw an exception that is not a std::exception");
-    }
-  }
-
   const std::shared_ptr<Operations::Table> table_;
   std::uint64_t number_ = 0;
+  std::shared_ptr<const std::function<void()>> release_;
 };
 
 }  // namespace detail
@@ -148,7 +142,7 @@ Result<Consumer> consume(const Task<Args, T>& task, Node& node,
   if constexpr (kIsHandler) {
     using Call = detail::CoroutineCall<Args, T, F>;
     run = [shared = std::make_shared<F>(std::move(handler)),
-           spawner = std::make_shared<detail::Spawner>(executor)](
+           spawner = std::make_shared<detail::Spawner>(node, executor)](
               const ParamSet& arguments, RunningJob& job) -> Result<JobOutcome> {
       const auto call = std::make_shared<Call>(Call{shared, arguments});
       auto args = unpack<Args>(call->arguments);

@@ -148,11 +148,23 @@ class Channel {
       return Codec<T>::decode(params, payload);
     }
   }
+  template <bool kIsCoroutine>
+  static void refuse_coroutine() {
+    static_assert(!kIsCoroutine,
+                  "a coroutine cannot be a callback, because it would never run; read a "
+                  "Subscription with asio::async_next(), and decode() each event");
+  }
   template <typename F>
   static auto decoding([[maybe_unused]] Node& node, F callback) {
     static_assert(std::invocable<F&, T, const Event&> || std::invocable<F&, T>,
                   "the callback of a Channel<T> must be `void(const T& value)` or "
                   "`void(const T& value, const headrace::Event& event)`");
+    // The order matters for a generic callback, which must not be tried with other arguments.
+    if constexpr (std::invocable<F&, T, const Event&>) {
+      refuse_coroutine<ReturnsAwaitable<F, T, const Event&>>();
+    } else {
+      refuse_coroutine<ReturnsAwaitable<F, T>>();
+    }
     if constexpr (is_described()) packing::check_description<T>(&node);
     return [shared = std::make_shared<F>(std::move(callback))](const Event& event) {
       auto value = decode(event);

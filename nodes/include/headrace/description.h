@@ -121,22 +121,49 @@ constexpr std::size_t count_bases() {
   }
 }
 
+// Whether `Accepts` selects a base of an aggregate. The compiler tries a base's own first base too.
+template <template <typename, typename> typename Accepts, typename Struct, std::size_t... kBefore>
+constexpr bool has_base() {
+  if constexpr (sizeof...(kBefore) >= count_bases<Struct>()) {
+    return false;
+  } else {
+    return requires {
+      Struct{Initializer<IsBase, Struct, kBefore>{}..., Initializer<Accepts, Struct>{}};
+    } || has_base<Accepts, Struct, kBefore..., sizeof...(kBefore)>();
+  }
+}
+
 // Whether an aggregate declares more than `kMembers` members itself.
 template <typename Struct, std::size_t kMembers>
 inline constexpr bool kHasMoreMembers = takes_initializers<IsOtherType, Struct>(
     std::make_index_sequence<count_bases<Struct>() + kMembers + 1>());
 
 // A C array takes one initializer for each element.
+template <typename T>
+inline constexpr std::size_t kInitializers = 1;
+template <typename T, std::size_t kSize>
+inline constexpr std::size_t kInitializers<T[kSize]> =
+    kSize * kInitializers<T>;  // NOLINT(*-c-arrays)
+
 template <typename Struct, typename... Entry>
 inline constexpr std::size_t kDescribedMembers =
-    ((std::same_as<Struct, typename Entry::Owner>
-          ? sizeof(typename Entry::Type) / sizeof(std::remove_all_extents_t<typename Entry::Type>)
-          : 0) +
-     ... + 0);
+    ((std::same_as<Struct, typename Entry::Owner> ? kInitializers<typename Entry::Type> : 0) + ... +
+     0);
+
+template <typename... Entry>
+struct Listed {
+  template <typename Struct, typename T>
+  struct IsOmittedBase : std::false_type {};
+  template <typename Struct, typename T>
+    requires IsBase<Struct, T>::value
+  struct IsOmittedBase<Struct, T>
+      : std::bool_constant<kHasMoreMembers<T, kDescribedMembers<T, Entry...>>> {};
+};
 
 template <typename Struct, template <typename...> typename Tuple, typename... Entry>
 constexpr bool omits_members(const Tuple<Entry...>* /*description*/) {
-  return kHasMoreMembers<Struct, kDescribedMembers<Struct, Entry...>> ||
+  return has_base<Listed<Entry...>::template IsOmittedBase, Struct>() ||
+         kHasMoreMembers<Struct, kDescribedMembers<Struct, Entry...>> ||
          (kHasMoreMembers<typename Entry::Owner,
                           kDescribedMembers<typename Entry::Owner, Entry...>> ||
           ...);
@@ -170,8 +197,7 @@ struct IsOutgrownBase<Struct, T> : std::bool_constant<outgrows_description<T>()>
 template <typename T>
 constexpr bool outgrows_description() {
   if constexpr (probe::InheritsDescription<T>) {
-    return kHasMoreMembers<T, 0> ||
-           takes_initializers<IsOutgrownBase, T>(std::make_index_sequence<1>());
+    return kHasMoreMembers<T, 0> || has_base<IsOutgrownBase, T>();
   } else {
     return false;
   }

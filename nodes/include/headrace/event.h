@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "headrace/bytes.h"
 #include "headrace/durable.h"
@@ -82,6 +83,13 @@ struct Event {
     (*replier)->keep();
     return *replier;
   }
+};
+
+// A callback that returns an awaitable of Asio. Nobody would await it, so its body would never run.
+template <typename F, typename... Given>
+concept ReturnsAwaitable = requires(std::invoke_result_t<F&, Given...> returned) {
+  typename decltype(returned)::executor_type;
+  returned.await_ready();
 };
 
 // A reply to a request.

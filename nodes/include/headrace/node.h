@@ -243,6 +243,15 @@ class Node {
   Result<Registration> subscribe(std::string topic, std::function<void(const Event&)> callback,
                                  OnOptions options = {});
 
+  // A coroutine cannot be a callback, because it would never run. Read a Subscription with
+  // asio::async_next() instead.
+  template <ReturnsAwaitable<const Event&> Coroutine>
+  Result<Registration> on(std::string topic, Coroutine never_awaited,
+                          OnOptions options = {}) = delete;
+  template <ReturnsAwaitable<const Event&> Coroutine>
+  Result<Registration> subscribe(std::string topic, Coroutine never_awaited,
+                                 OnOptions options = {}) = delete;
+
   // Subscribes without a callback: you read the events with Subscription::next(). The buffer holds
   // up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events. OnOptions::overflow
   // decides which events a full buffer drops. OnOptions::durable is not allowed.

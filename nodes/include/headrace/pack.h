@@ -59,11 +59,20 @@ concept StoredAsText = Text<T> || std::same_as<T, std::chrono::year_month_day> |
 template <typename T>
 struct Form {
   static_assert(std::is_constructible_v<Value, const T&>,
-                "this type has no stored form; describe a struct with headrace_fields()");
-  static Value write(const T& value, Writer& /*writer*/) { return Value(value); }
+                "this type has no stored form; describe a struct with headrace_fields(), use "
+                "std::array for a C array, and use headrace::Value for a variant");
+  static constexpr bool kIsUntyped =
+      std::same_as<T, Value> || std::same_as<T, ParamSet> || std::same_as<T, Value::Array>;
+
+  static Value write(const T& value, [[maybe_unused]] Writer& writer) {
+    if constexpr (kIsUntyped) {
+      return writer.untyped(value);
+    } else {
+      return Value(value);
+    }
+  }
   static Result<T> read(const Value& value, const Path& path) {
-    if constexpr (std::same_as<T, Value> || std::same_as<T, ParamSet> ||
-                  std::same_as<T, Value::Array>) {
+    if constexpr (kIsUntyped) {
       if (path.payload != nullptr) {
         Value whole = value;
         return restore_arrays(whole, path).and_then([&] { return path.check(whole.as<T>()); });

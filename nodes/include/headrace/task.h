@@ -5,6 +5,7 @@
 // docs/guides/cpp-and-python.md and docs/reference/cpp-typed.md.
 #pragma once
 
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -101,6 +102,10 @@ struct UntypedTask {
   TaskOptions options{};
 };
 Result<Value> part_results(const RunningJob& job, Millis timeout);
+// The outcome of a handler that has thrown `error`. The node logs that outcome.
+JobOutcome outcome_of_exception(const std::exception_ptr& error);
+// Calls `callback` when the node has closed, unless the callback has expired by then.
+void on_closed(Node& node, std::weak_ptr<const std::function<void()>> callback);
 
 }  // namespace runtime
 

@@ -14,6 +14,7 @@ from contextlib import AsyncExitStack, closing
 from datetime import datetime, timedelta, timezone
 from itertools import count
 from pathlib import Path
+from typing import NamedTuple
 
 import aiosqlite
 import headrace
@@ -87,6 +88,10 @@ def test_every_duration_has_the_same_annotation():
     assert wrong == []
 
 
+class Tick(NamedTuple):
+    number: int
+
+
 def nothing():
     pass
 
@@ -112,13 +117,15 @@ async def open_instances(stack, folder, released):
     async_node.consume("held", hold_async)
     task = headrace.App("shop", node=node.endpoint).task(nothing)
     stack.callback(task.app.client.close)
-    found = [task, task.app, task.enqueue(), task.bind()]
+    ticks = headrace.Channel("ticks", Tick)
+    found = [task, task.app, task.enqueue(), task.bind(), ticks]
     for one, connect in (node, headrace.connect), (async_node, aio.connect):
         client = connect(one.endpoint)
         stack.push_async_callback(lambda client=client: settle(client.close()))
         await settle(one.schedules.set("nightly", "@daily", job="t"))
         found += [one, client, one.jobs, one.queues, one.settings, one.schedules, one.replicas]
         found += [one.schedules["nightly"], one.queues["missing"], one.subscribe("quiet")]
+        found += [headrace.Channel("quiet", Tick).subscribe(one)]
         found += [await settle(one.jobs.add("waiting"))]  # A stop must not end the running job.
         await settle(one.jobs.add("held"))
         found.append(await asyncio.wait_for(running.get(), DEADLINE))
@@ -157,6 +164,8 @@ class Caller:
             function = getattr(self._instances[module.Node].transaction(), method)
         elif method not in (None, "__init__"):
             function = getattr(self._instances[function], method)
+        if name == "Channel":
+            given |= {"target": self._node} | ({"value": Tick(1)} if "value" in given else {})
         if module is outbox and "node" in given:
             given["node"] = self._node
         if module is outbox and inspect.iscoroutinefunction(function):

@@ -245,6 +245,7 @@ EXPECTED = {
     "wait_cause_advances": [[199, 5, b"", True]],
     "call_on_behalf": [[200, "jo", "client", ["a"], b"\x92\x65\x05"]],
     "client_warning": [[202, 8, b"no"]],
+    "large_add": [[203, 5, 9]],
     "namesake": [[18, ONE, True]],
     "cancel_call": [[201, 5]],
     "client_alive": [[100]],

@@ -27,10 +27,10 @@ for function, plain in eval(sys.argv[1]):
 
 def test_an_old_reader_never_takes_a_default_for_a_new_form():
     whole = {"dtype": "<f8", "data": bytes(8), "shape": [1]}
-    placeholder, marked = {"dtype": "<f8", "offset": 0, "shape": [1]}, {"$array": whole}
+    placeholder, marked = {"dtype": "<f8", "offset": 0, "shape": [1]}, whole | {"$array": "ndarray"}
     cases = f"[(listed, {whole}), (array, {placeholder}), (array, {marked}), (untyped, {marked})]"
     done = run_command([sys.executable, "-c", READER, cases], env=OLD.environment)
-    assert done.stdout.split() == ["refused", "refused", "refused", "dict"]
+    assert done.stdout.split() == ["refused", "refused", "ndarray", "dict"]
 
 
 @pytest.mark.parametrize("is_connected", [False, True])

@@ -2,7 +2,7 @@
 
 import asyncio
 import queue
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from typing import Any
 
 import headrace
@@ -65,7 +65,8 @@ def test_a_subscriber_gets_a_view_of_the_payload(pair):
     FRAMES.publish(owner, Frame(1, DEPTH), timeout=DEADLINE, headers={"a": "b"})
     frame, event = seen.get(timeout=DEADLINE)
     assert np.shares_memory(frame.depth, np.frombuffer(event.view, "u1"))
-    assert event.params["depth"] == {"dtype": "<f4", "offset": 0, "shape": [480, 640]}
+    placeholder = {"$array": "ndarray", "dtype": "<f4", "offset": 0, "shape": [480, 640]}
+    assert event.params["depth"] == placeholder
     assert event.headers == {"a": "b", "content-type": "lab.Frame.v1"}
 
 
@@ -79,13 +80,28 @@ def test_bytes_and_lists_move_to_the_payload_only_if_the_parameters_are_too_larg
             assert values.next(DEADLINE) == sent
 
 
+@pytest.mark.parametrize("size", [3, 2_000_000])
+def test_a_field_without_a_type_gets_what_was_sent_at_any_size(node, size):
+    def channel(**fields):
+        return Channel("t", make_dataclass("Value", fields.items()))
+
+    typed = make_dataclass("Value", [("a", np.ndarray), ("b", bytes), ("c", list[int])])
+    with node.subscribe("t") as events:
+        Channel("t", typed).publish(node, typed(np.ones(size), b"b" * size, [7] * (size // 2)))
+        event = events.next(DEADLINE)
+    got = channel(a=Any, b=Any, c=Any).decode(event)
+    assert (got.a.sum(), got.b, got.c) == (size, b"b" * size, [7] * (size // 2))
+    with pytest.raises(headrace.Invalid, match=r"a: expected dict.*found ndarray"):
+        channel(a=dict, b=Any, c=Any).decode(event)
+
+
 def test_a_mistake_is_reported_where_it_is_made(node):
     async def handle(frame): ...
 
     for words, mistake in {
         "depth: expected dtype float32": lambda: FRAMES.publish(node, Frame(1, np.ones(2))),
         "the limit is 64 MiB": lambda: FRAMES.publish(node, Frame(1, np.zeros(2**24 + 1, "f4"))),
-        "may have 1 MiB": lambda: FRAMES.publish(node, Frame(1, DEPTH, {"a": "x" * 2**20})),
+        "exceed 1 MiB": lambda: FRAMES.publish(node, Frame(1, DEPTH, {"a": "x" * 2**20})),
         "expected a node or a client": lambda: FRAMES.publish(Frame(1, DEPTH), node),
         "expected a dataclass": lambda: Channel("t", int),
         r"must take \(value\)": lambda: FRAMES.subscribe(node, lambda: None),

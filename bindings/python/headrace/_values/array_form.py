@@ -11,7 +11,8 @@ from typing import Any
 from .converter import Mismatch
 
 MARKER = "$array"
-"""The only key of a dict that holds an array where no annotation names the array's type."""
+"""The key that tells an array from a dict without an annotation. Its value is what was sent."""
+_ORIGINS = ("ndarray", "list", "bytes")
 LARGE_BYTES = 256
 """An array of this size travels in the payload of its event, as in nodes/typed/array_form.cc."""
 
@@ -81,9 +82,11 @@ class SentPayload:
 
 def array_fields(plain: Any) -> dict[str, Any] | None:
     """Returns the fields of an array, with or without its marker, or None for any other form."""
-    if type(plain) is dict and len(plain) == 1:
-        plain = plain.get(MARKER)
-    return plain if type(plain) is dict and plain.keys() in _FIELDS else None
+    return plain if type(plain) is dict and plain.keys() - {MARKER} in _FIELDS else None
+
+
+def is_marked_array(plain: dict[str, Any]) -> bool:
+    return plain.get(MARKER) in _ORIGINS and array_fields(plain) is not None
 
 
 def data_of(fields: dict[str, Any], size: int) -> bytes | memoryview:
@@ -120,11 +123,15 @@ def read_vector(fields: dict[str, Any]) -> tuple[str, bytes | memoryview]:
     )
 
 
+def numbers_of(fields: dict[str, Any]) -> list[Any]:
+    return list(struct.unpack(*read_vector(fields)))
+
+
 def as_list(plain: Any) -> Any:
     """Returns the numbers of an array as a list, and any other form unchanged."""
     if (fields := array_fields(plain)) is None or own_forms_only.get():
         return plain
-    return list(struct.unpack(*read_vector(fields)))
+    return numbers_of(fields)
 
 
 def as_bytes(plain: Any) -> Any:
@@ -159,4 +166,5 @@ def compacted(plain: bytes | list[Any]) -> Any:
             return plain
     if len(data) < LARGE_BYTES:
         return plain
-    return {"dtype": dtype, "offset": payload.add(data, memoryview(data)), "shape": [len(plain)]}
+    offset = payload.add(data, memoryview(data))
+    return {MARKER: type(plain).__name__, "dtype": dtype, "offset": offset, "shape": [len(plain)]}

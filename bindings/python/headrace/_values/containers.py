@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from .._headrace import Ext
-from .array_form import MARKER, array_fields, as_list, compacted
+from .array_form import MARKER, as_list, compacted, is_marked_array, numbers_of, read_vector
 from .converter import Converter, Mismatch, large_data_advice, type_name
 from .numpy_values import any_array
 from .scalars import Binary, DateTime, Int, exact_float, is_lazy_text, is_numpy
@@ -195,6 +195,8 @@ class Entries(Converter):
     def decode(self, plain: Any) -> Any:
         key, value = self._key, self._value
         if type(plain) is dict:
+            if MARKER in plain and is_marked_array(plain):
+                raise Mismatch(f"expected {self.name}, found {plain[MARKER]}")
             entries: Iterable[Any] = plain.items()
         elif self._has_untyped_part and _is_marked(plain):
             key, value, entries = self._loose_key, self._loose_value, plain[1:]
@@ -269,7 +271,7 @@ class Untyped(Converter):
         if is_lazy_text(value):
             return str.__str__(str(value))
         if is_numpy(value, "ndarray"):
-            return {MARKER: any_array().encode(value)}
+            return {MARKER: "ndarray", **any_array().encode(value)}
         advice = large_data_advice(type(value)) or (
             f"annotate the value as {type_name(value)}, or pass None, bool, int, float, str, "
             "bytes, list or dict"
@@ -281,9 +283,16 @@ class Untyped(Converter):
             return plain if _CONTAINERS.isdisjoint(map(type, plain)) else _each(self.decode, plain)
         if type(plain) is not dict or _CONTAINERS.isdisjoint(map(type, plain.values())):
             return plain
-        if MARKER in plain and array_fields(plain) is not None:
-            return any_array().decode(plain)
+        if MARKER in plain and is_marked_array(plain):
+            return _as_sent(plain)
         return {key: self.decode(item) for key, item in plain.items()}
+
+
+def _as_sent(array: dict[str, Any]) -> Any:
+    """Bytes or a list may have travelled as an array, which must not change their type."""
+    if array[MARKER] == "bytes":
+        return bytes(read_vector(array)[1])
+    return numbers_of(array) if array[MARKER] == "list" else any_array().decode(array)
 
 
 class _PlainKey(Untyped):

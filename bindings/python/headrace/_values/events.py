@@ -41,8 +41,8 @@ class EventForm:
             params = self._encode(value, payload)
             if _native._exceeds_params(params):
                 raise Invalid(
-                    f"cannot publish this {self.name}: apart from large arrays, bytes and lists of "
-                    "numbers, the fields of an event may have 1 MiB; send bulk data as one array"
+                    f"cannot publish this {self.name}: its fields exceed 1 MiB; only arrays, and "
+                    "bytes and lists of numbers outside a union or Any, may be larger"
                 )
         if payload.size > _PAYLOAD_BYTES:
             raise Invalid(

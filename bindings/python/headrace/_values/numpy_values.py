@@ -115,10 +115,13 @@ class Array(Converter):
         except ValueError as error:  # The fields overlap.
             raise self.rejected(error) from None
         payload = event_payload.get()
+        # Release 0.5 has stored the typed arrays of tasks without the marker.
+        head = {MARKER: "ndarray"} if payload is not None else {}
         if type(payload) is not SentPayload or value.nbytes < LARGE_BYTES:
-            return {"data": value.tobytes(), "dtype": dtype, "shape": list(value.shape)}
+            return {**head, "data": value.tobytes(), "dtype": dtype, "shape": list(value.shape)}
         data = memoryview(self._numpy.ascontiguousarray(value).reshape(-1).view("u1"))
-        return {"dtype": dtype, "offset": payload.add(value, data), "shape": list(value.shape)}
+        offset = payload.add(value, data)
+        return {**head, "dtype": dtype, "offset": offset, "shape": list(value.shape)}
 
     def decode(self, plain: Any) -> Any:
         numpy = self._numpy
@@ -140,14 +143,13 @@ class Array(Converter):
 
     def _read(self, plain: Any) -> Any:
         """Returns the array in the stored dtype. An array in an event's payload is not copied."""
-        fields = plain.get(MARKER, plain) if type(plain) is dict else None
-        if type(fields) is not dict or "dtype" not in fields or "shape" not in fields:
+        if type(plain) is not dict or "dtype" not in plain or "shape" not in plain:
             raise self.wrong_type(plain, "a dict with dtype, shape and data")
-        text, shape, layout = fields["dtype"], fields["shape"], self._last_layout
+        text, shape, layout = plain["dtype"], plain["shape"], self._last_layout
         try:
             if layout is None or layout.text != text or layout.shape != shape:
                 layout = self._last_layout = self._layout_of(text, shape)
-            data = data_of(fields, layout.size)
+            data = data_of(plain, layout.size)
             buffer = bytearray(data) if type(data) is bytes else data
             return self._numpy.ndarray(shape, layout.dtype, buffer)
         except (*REJECTIONS, SyntaxError) as error:

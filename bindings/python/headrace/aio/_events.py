@@ -7,14 +7,19 @@ import math
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from functools import cached_property, partial
 from time import monotonic
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import _headrace, _hints, _redefinitions
-from .._durable import Durable, Stored
-from .._evaluator import Evaluator
+from .._durable import Stored
+from .._event_options import (
+    ClientRegisterOptions,
+    ClientSubscribeOptions,
+    RegisterOptions,
+    SubscribeOptions,
+)
 from .._handler_checks import check_signature
 from .._headrace import Closed, Event, Invalid, Published, Reply, Timeout
-from .._types import Overflow, Params, Payload, Seconds
+from .._types import Params, Payload, Seconds
 from ._calls import Deadline, blocking, forwarded, without_thread
 from ._order import in_order
 from ._registration import Registration, close_registrations
@@ -27,42 +32,6 @@ if TYPE_CHECKING:
 _WINDOW_OPENS_WITHIN = 15.0  # timers::kWindowOpensWithin
 _Handler = Callable[[Event], object]
 _Decorated = TypeVar("_Decorated", bound=_Handler)
-
-
-class _CommonOptions(TypedDict, total=False):
-    where: str | None
-    every: Seconds
-    phase: bool
-    group: str | None
-    latest: bool
-    overflow: Overflow
-    queue: int | None
-    count: int | None
-
-
-class ClientSubscribeOptions(_CommonOptions, total=False):
-    """The options of a client's subscription, as for `headrace.Node.register()`."""
-
-    evaluate: Evaluator | str | None
-
-
-class ClientRegisterOptions(ClientSubscribeOptions, total=False):
-    """The options of a client's subscription that claims its events."""
-
-    sink: bool
-
-
-class SubscribeOptions(_CommonOptions, total=False):
-    """The options of a node's subscription, as for `headrace.Node.register()`."""
-
-    evaluate: Callable[[Event], object] | Evaluator | str | None
-    durable: str | Durable | None
-
-
-class RegisterOptions(SubscribeOptions, total=False):
-    """The options of a registration that claims its events."""
-
-    sink: bool
 
 
 _DEFAULTS: RegisterOptions = {
