@@ -16,9 +16,9 @@ TEST_CASE_METHOD(WorkerParts, "HealthMonitor pauses a worker only after another 
   CHECK_FALSE(broken.health.paused());
   health.count_outcome(turn, well, *job, done_of(*job), broken.key.node);
   CHECK(broken.health.paused());
-  CHECK(health.next_timer() == turn.mono + WorkerHealth::kFirstPause);
+  CHECK(health.next_timer() == turn.mono + WorkerHealth::kPauses.first);
   health.invariants();
-  pass(WorkerHealth::kFirstPause);
+  pass(WorkerHealth::kPauses.first);
   health.tick(turn);
   CHECK_FALSE(broken.health.paused());
   CHECK(health.next_timer() == kNever);
