@@ -181,6 +181,7 @@ TEST_CASE("The execution context of a coroutine may be destroyed before its cons
     return !must(node.jobs().find({.topic = "idle"})).empty();
   }));
   io.reset();
-  CHECK(eventually([&] { return must(waiting.info()).deliveries > 1; }));
-  CHECK_FALSE(is_terminal(must(waiting.info()).state));
+  // The job pauses, because each further delivery is handed back too.
+  CHECK(eventually([&] { return must(waiting.info()).state == JobState::kDelayed; }));
+  CHECK(must(waiting.info()).error.empty());
 }

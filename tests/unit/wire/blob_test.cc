@@ -70,7 +70,7 @@ TEST_CASE("the blob that waited longest for a piece makes room, or the largest w
 
 TEST_CASE("a piece has its limits") {
   const Bytes piece(limits::kChunkBytes + 1, 'x');
-  const auto most = limits::kEventPayloadBytes;
+  const auto most = kMostBlobBytes;
   const auto chunk = BytesView(piece).substr(1);
   CHECK(taken({1, most - chunk.size(), most, chunk}));
   CHECK_FALSE(taken({1, 0, most + 1, chunk}));
