@@ -34,7 +34,7 @@ struct StructField {  // The name under which a member of a struct is packed.
 };
 
 template <typename Struct, typename T>
-struct UnsentMember {
+struct UnsentMember {  // A member that a description leaves out on purpose.
   using Owner = Struct;
   using Type = T;
 };

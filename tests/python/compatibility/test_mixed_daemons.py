@@ -83,6 +83,8 @@ def test_a_daemon_of_a_release_works_in_a_secure_cluster(tmp_path, release, here
         cluster.start(there, builds[there], cluster.keygen(builds[here], there))
         cluster.wait_for_members()
         near, far = cluster.connect(here), cluster.connect(there)
+        # A node learns the security of a member from its advert, a moment after they have met.
+        wait_for(lambda: all(one.security != "unknown" for one in near.members()))
         members = {(one.name, one.security, one.credential) for one in near.members()}
         assert members == {(name, "secure", name) for name in builds}
 
