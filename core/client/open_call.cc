@@ -32,8 +32,14 @@ Error OpenCall::error(bool online, const std::string& why) const {
   if (!sent || (!call::changes(call) && request.repeatable()))
     return {online ? Code::kTimeout : Code::kUnreachable, why};
   if (const auto* add = std::get_if<call::AddJobs>(&call)) {
+    const auto first = "job " + add->jobs.front().id->hex();
+    if (add->jobs.size() > 1 && !add->joined) {
+      return {Code::kOutcomeUnknown,
+              first + " and the rest of its batch may or may not have been stored, all or none: " +
+                  why + "; a repeat creates no duplicates only if each job has the same id again"};
+    }
     return {Code::kOutcomeUnknown,
-            "job " + add->jobs.front().id->hex() + " may or may not have been stored: " + why +
+            first + " may or may not have been stored: " + why +
                 "; add it again with the same id, which creates no duplicate"};
   }
   if (const auto* change = std::get_if<call::ChangeSetting>(&call)) {

@@ -12,6 +12,7 @@ from .._types import Params
 from .._values import Signature
 from .packing import exceeds_params, pack
 from .routes import Call, Options
+from .unconfirmed import ids_of_repeat
 
 if TYPE_CHECKING:
     from .templates import Templates
@@ -44,6 +45,8 @@ class CallEncoder:
         return params, options
 
     def encode_many(self, calls: Iterable[object]) -> list[Call]:
+        if "id" in self._options and len(calls := list(calls)) > 1:
+            return self._encode_repeat(calls)
         encoded: list[Call] = []
         # Most batches need only their parameters encoded, which saves two calls for each job.
         plain = (
@@ -65,9 +68,14 @@ class CallEncoder:
             except (TypeError, Invalid) as error:
                 kind = Invalid if isinstance(error, Invalid) else TypeError
                 raise kind(f"calls[{index}]: {error}") from error.__cause__
-        if len(encoded) > 1 and "id" in self._options:
-            raise Invalid("id: several jobs cannot have the same ID; enqueue each job by itself")
         return encoded
+
+    def _encode_repeat(self, calls: list[object]) -> list[Call]:
+        """The parameters must equal those of the first add, which had no ID."""
+        options = dict(self._options)
+        ids = ids_of_repeat(options.pop("id"), len(calls))
+        encoded = self.using(options, ()).encode_many(calls)
+        return [(call[0], {**call[1], "id": id}) for call, id in zip(encoded, ids, strict=True)]
 
 
 def templates_of(signature: Signature, options: Options) -> Templates | None:

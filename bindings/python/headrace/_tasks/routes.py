@@ -6,10 +6,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from .._headrace import Closed, Full, Invalid, RunningJob
+from .._headrace import Closed, Full, Invalid, OutcomeUnknown, RunningJob
 from .._reasons import BATCH_TOO_LARGE, reason_of
 from .._types import Params
 from .._workflow_spec import WorkflowSpec
+from . import unconfirmed
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
 from .packing import pack_for_batch
 
@@ -71,6 +72,9 @@ class DirectRoute(Route):
             handles = self._source.client.jobs.add_many(_specs(topic, calls), timeout=None)
         except Invalid as error:
             return self.add_many(topic, smaller_batch(topic, calls, error))
+        except OutcomeUnknown as error:
+            unconfirmed.remember(error, len(calls))
+            raise
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
@@ -81,6 +85,9 @@ class DirectRoute(Route):
             handles = await in_order(client, client.jobs._add_many_later, specs, timeout=None)
         except Invalid as error:
             return await self.aadd_many(topic, smaller_batch(topic, calls, error))
+        except OutcomeUnknown as error:
+            unconfirmed.remember(error, len(calls))
+            raise
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
