@@ -1,5 +1,6 @@
 #include "core/outbox/relay.h"
 
+#include "core/base/utf8.h"
 #include "headrace/limits/durable.h"
 
 namespace headrace::outbox {
@@ -214,7 +215,15 @@ std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesVie
 }
 
 void Relay::hear_plain(Turn& turn, const std::string& name, BytesView row) {
-  if (!conditions_.room || take(turn, name, row)) ++inbox(name).counts(turn).dropped;
+  if (conditions_.room && !take(turn, name, row)) return;
+  ++inbox(name).counts(turn).dropped;
+  if ((conditions_.room && !row.empty()) || turn.mono < tell_drops_at_) return;
+  tell_drops_at_ = turn.mono + std::chrono::seconds{10};
+  turn.note(
+      LogCode::warning("durable.event_dropped"),
+      "the durable registration " + shown(name) + " has dropped a best-effort event, because " +
+          (conditions_.room ? "its payload is above 16 MiB; receive such events without `durable`"
+                            : "the disk is full"));
 }
 
 void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t rows) {

@@ -102,7 +102,8 @@ class Relay final : private Marks::Taker {
   std::string take_events(Turn& turn, BytesView events);  // Returns why they are refused.
 
   Inbox& inbox(const std::string& name);
-  // Offers a best-effort event to a durable registration of this node.
+  // Offers a best-effort event to a durable registration of this node. An empty `row` stands for
+  // an event that is too large.
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
   void leave(Turn& turn);  // For a shutdown. Callbacks that still run do not count as crashes.
   std::uint64_t unrouted() const { return unrouted_->pending(); }
@@ -189,6 +190,7 @@ class Relay final : private Marks::Taker {
   std::vector<Pass> passes_;
   std::vector<std::string> spent_;
   MonoTime tell_skips_at_{}, warn_of_ids_at_{};
+  MonoTime tell_drops_at_{};
 
   std::uint64_t seq_ = 0;
   Bytes row_;     // Reused to avoid allocations.

@@ -69,6 +69,7 @@ void Runtime::hear_plain(const std::string& name, const Event& event) {
   auto row = EventRow{event.id, flags,       event.node, event.time, event.seq,
                       0,        event.topic, params,     headers,    event.payload}
                  .bytes();
+  if (event.payload.size() > limits::kDurablePayloadBytes) row = {};  // The inbox counts the loss.
   const auto bytes = row.size();
   if (!for_plain_.take(bytes, kNever)) return;
   loop_->call({[this, bytes](const Result<Answer>&) { for_plain_.give_back(1, bytes); }},

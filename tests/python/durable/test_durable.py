@@ -301,10 +301,11 @@ def test_plain_events_join_the_inbox_while_it_has_a_callback(site):
     rest.expect(3)
 
 
-def test_a_plain_event_too_large_for_an_inbox_is_counted(site):
+def test_a_plain_event_too_large_for_an_inbox_is_counted_and_logged(site, caplog):
     _, bank, heard = site.billing()
     bank.publish("order.paid", payload=bytes((16 << 20) + 1), timeout=None)
     wait_for(lambda: inbox(bank).dropped == 1)
+    wait_for(lambda: "above 16 MiB" in caplog.text)
     assert not heard
 
 
