@@ -3,6 +3,7 @@
 
 #include "core/call/wait_rounds.h"
 #include "headrace/limits/jobs.h"
+#include "nodes/control/failing_jobs.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/deferred_wait.h"
@@ -79,8 +80,9 @@ JobHandle JobHandle::awaited_by(const DeferredJob& job) const {
 // A blocking wait cannot be cancelled, so the wait of a deferred job looks for a refusal in rounds.
 Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
   if (!target_) return fail(Code::kClosed, "the node is closed");
-  const auto run = runtime::HandlerWait::run() ? nullptr : waiter_.lock();
-  if (!run) return target_->wait(id_, limits::kResultBytes, timeout);
+  const auto run = waiter_.lock();
+  if (!run || run == runtime::HandlerWait::run())
+    return target_->wait(id_, limits::kResultBytes, timeout);
   constexpr Millis kRound{1'000};
   const auto deadline = timeout ? runtime::deadline_after(runtime::mono_now(), *timeout) : kNever;
   const auto lending = runtime::DeferredWait::begin(run, target_, id_, {});
@@ -88,8 +90,13 @@ Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
     const auto left =
         std::max(std::chrono::ceil<Millis>(deadline - runtime::mono_now()), Millis{0});
     auto job = target_->wait(id_, limits::kResultBytes, std::min(left, kRound));
-    if (job || job.error().code != Code::kTimeout || left <= kRound || runtime::interrupted())
-      return job;
+    if (job || job.error().code != Code::kTimeout || runtime::interrupted()) return job;
+    if (left <= kRound) {  // The error names only the last round.
+      auto last = info(Millis{0});
+      if (!last) return job;
+      return is_terminal(last->state) ? last
+                                      : fail(control::timeout_after(*timeout, target_, *last));
+    }
     if (const auto refusal = lending->refusal()) return fail(*refusal);
   }
 }

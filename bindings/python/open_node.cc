@@ -30,6 +30,8 @@ namespace headrace::python {
 namespace {
 
 constexpr Millis kExitPatience{8'000};  // beyond the drain, for a slow disk
+// For a close() on another thread. The rest of the exit's wait is for the steps after the drain.
+constexpr Millis kLongestDrainAtExit = timers::kDrain + kExitPatience - Millis{3'000};
 
 // Never destroyed, as threads may outlive main(). Guarded by the GIL.
 std::set<OpenNode*>& open_nodes() {
@@ -270,7 +272,7 @@ void OpenNode::close_all() {
     node->stop();
     if (!node->closing_) node->start_closing(timers::kDrain);
     // The wait below is limited, and the node must have time to log what it abandons.
-    runtime::shorten_drain(*node->node_, node->is_close_interrupted_ ? Millis{0} : timers::kDrain);
+    runtime::shorten_drain(*node->node_, node->is_close_interrupted_ ? Millis{0} : kLongestDrainAtExit);
     closings.emplace(node->name_, node->closing_);
   }
   const auto deadline = runtime::deadline_after(runtime::mono_now(), timers::kDrain + kExitPatience);

@@ -31,8 +31,7 @@ Error too_large_for(const std::string& node) {
               "the batch is too large for node " + node +
                   ", which runs release 0.5 or older; its limit is 2 MiB, apart from eight jobs "
                   "above 256 KiB with 62 MiB in total; no job was added; split the jobs over "
-                  "several "
-                  "calls, or upgrade the node")
+                  "several calls, or upgrade the node")
       .value();
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/call/wait_rounds.h"
 #include "nodes/control/call_target.h"
 #include "nodes/handlers/slots.h"
 
@@ -87,7 +88,8 @@ void DeferredWait::refuse_if_blocked(const Error& why) {
   if (!target) return;
   const auto after_round = [weak = weak_from_this()](const Result<JobInfo>& job) {
     const auto self = weak.lock();
-    if (!self || (job ? is_terminal(job->state) : job.error().code == Code::kClosed)) return;
+    // Any other error would come again at once, and also ends the caller's own wait.
+    if (!self || (job ? is_terminal(job->state) : !call::next_round(job))) return;
     RunningJobState& run = *self->run_;
     Result<void> lent;
     bool is_blocked = false;

@@ -595,4 +595,4 @@ class Node:
 
     def _is_opening(self, topic: str, /) -> bool: ...
     def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until a registration or subscription for `topic` is known and reachable."""
+        """Waits until a registration or subscription for `topic` is known, and tries to reach it."""

@@ -75,7 +75,9 @@ class EventForm:
                 params = {name: params[name] for name in params if not name.startswith("$")}
             return self._record.decode(params)
         except Mismatch as error:
-            raise Invalid(f"the event is no {self.name}: {_text(error)}") from error.__cause__
+            raise Invalid(
+                f"cannot read the event as {self.name}: {_text(error)}"
+            ) from error.__cause__
         finally:
             event_payload.reset(token)
 

@@ -185,7 +185,10 @@ class NodeEvents(_Events):
     evaluator = forwarded(_headrace.Node.evaluator)
 
     async def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until a registration or subscription for `topic` is known and reachable."""
+        """Waits until a registration or subscription for `topic` is known.
+
+        Within `timeout`, the call then waits for up to 15 s until a listener's node accepts events.
+        """
         deadline = Deadline(timeout)
         while True:
             try:
