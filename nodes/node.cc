@@ -16,6 +16,7 @@
 #include "nodes/control/try_calls.h"
 #include "nodes/replica/make_host.h"
 #include "nodes/runtime/relay_heartbeat.h"
+#include "nodes/handlers/remote_consumer.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -375,6 +376,18 @@ Result<Consumer> Node::consume(std::string topics, std::function<JobOutcome(Runn
   auto config = consumer_config(topics, options);
   if (!config) return fail(config.error());
   auto handle = runtime_->consume(std::move(*config), std::move(handler), options.one_thread);
+  if (!handle) return fail(handle.error());
+  return Consumer(std::move(*handle));
+}
+
+Result<Consumer> runtime::consume_remotely(Node& node, const std::string& topics,
+                                           std::function<JobOutcome(RunningJob&)> handler,
+                                           const ConsumerOptions& options, std::string label) {
+  auto config = consumer_config(topics, options);
+  if (!config) return fail(config.error());
+  config->is_remote = true;
+  config->label = std::move(label);
+  auto handle = EventAccess::runtime_of(node).consume(std::move(*config), std::move(handler), options.one_thread);
   if (!handle) return fail(handle.error());
   return Consumer(std::move(*handle));
 }

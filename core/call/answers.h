@@ -59,11 +59,13 @@ struct Greeting {
   std::string owner_name{};  // Empty if the owner is this node.
   bool owner_is_set = false;
   bool outside_set = false;  // The cluster has a replica set, and the owner is a single disk.
-  bool set_is_gone = false;  // The set in call::Hello is dissolving, dissolved or forgotten.
+  bool set_is_gone = false;  // The owner in call::Hello is dissolving, retired or forgotten.
   bool hands_over = false;   // New jobs may wait until the node's earlier jobs reach the owner.
   // The node's revocations, if call::Hello has named another digest. Otherwise 0 and empty.
   std::uint64_t revocations_digest = 0;
   std::vector<Bytes> revocations{};
+  // Only if call::Hello has asked: the node knows no store besides `owner`, online or offline.
+  bool has_only_one_owner = false;
 
   ProtocolLevel level() const {
     return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
@@ -84,6 +86,7 @@ struct Greeting {
     f.later(revocations_digest, std::uint64_t{0}).later_if(!revocations.empty(), [&] {
       f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
     });
+    f.later(has_only_one_owner, false);
   }
 };
 
@@ -101,7 +104,7 @@ struct Added {
   std::vector<JobId> ids{};
   Level level = Level::kDisk;
   std::vector<std::size_t> existing{};  // Ascending indexes of jobs whose unique key was taken.
-  std::size_t repeats = 0;              // The number of IDs whose jobs existed already. Not sent.
+  std::vector<std::size_t> repeats{};   // Ascending indexes of IDs whose jobs existed already.
   std::vector<Refusal> refused{};       // Only in the answer to a joined add.
   // Only between nodes. The answering node has stored the jobs itself, although its advert may still
   // say that it uses this set.
@@ -110,16 +113,18 @@ struct Added {
   bool existed(std::size_t i) const {
     return std::binary_search(existing.begin(), existing.end(), i);
   }
+  bool is_repeat(std::size_t i) const { return std::ranges::binary_search(repeats, i); }
   template <typename Fields>
   void fields(Fields& f) {
     f.number(level, 2).ids(ids, limits::kAddMany);
     bool any_refused = !refused.empty(),
-         some = !existing.empty() || any_refused || !left_set.is_zero();
+         some = !existing.empty() || any_refused || !left_set.is_zero() || !repeats.empty();
     f.later(some, false);
     if (!some) return;
     f.numbers(existing, ids.size(), ids.size() - 1).later(any_refused, false);
     if (any_refused) f.list(refused, ids.size());
     f.later(left_set, NodeId{});
+    f.later_if(!repeats.empty(), [&] { f.numbers(repeats, ids.size(), ids.size() - 1); });
   }
 };
 

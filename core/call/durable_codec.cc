@@ -34,6 +34,8 @@ template <>
 struct Row<Committed> {
   static void fields(auto& f, Committed& of) {
     f.list(of.events, limits::kTransactionItems).ids(of.jobs, limits::kTransactionItems);
+    f.later_if(!of.repeated_jobs.empty(),
+               [&] { f.numbers(of.repeated_jobs, of.jobs.size(), of.jobs.size() - 1); });
   }
 };
 

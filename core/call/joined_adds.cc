@@ -51,6 +51,7 @@ Result<Answer> single_answer(const Result<Answer>& joined, std::size_t index) {
   if (refusal != all.refused.end()) return fail(refusal->why);
   Added one{{all.ids.at(index)}, all.level};
   if (all.existed(index)) one.existing.push_back(0);
+  if (all.is_repeat(index)) one.repeats.push_back(0);
   return one;
 }
 

@@ -24,13 +24,15 @@ struct Hello {
   static constexpr Action kAction = Action::kConnect;
   using Answer = Greeting;
   std::string user{};  // Who runs the client, for the log. The node does not verify this.
-  NodeId set{};        // The replica set in which the client keeps its jobs, or zero.
+  NodeId set{};        // The replica set or other owner to which the client keeps, or zero.
   // The digest of the revocations that the client has. 0 if the client wants none.
   std::uint64_t revocations = 0;
+  bool asks_for_stores = false;  // See Greeting::has_only_one_owner.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.later(user, std::string{}).later(set, NodeId{}).later(revocations, std::uint64_t{0});
+    f.later(asks_for_stores, false);
   }
 };
 

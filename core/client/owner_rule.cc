@@ -3,18 +3,17 @@
 namespace headrace::client {
 namespace {
 
-// Zero if the node has not found its owner yet, or is too old to name it.
-NodeId owner_of(const Greeting& node) {
-  const bool is_own = node.has_store && !supports(node.level(), Feature::kReplicaSets);
-  return is_own ? node.id : node.owner;
-}
-
 // Empty if the node runs release 0.3, which gives only the ID of another owner.
 const std::string& owner_name_of(const Greeting& node) {
   return owner_of(node) == node.id ? node.name : node.owner_name;
 }
 
 }  // namespace
+
+NodeId owner_of(const Greeting& node) {
+  const bool is_own = node.has_store && !supports(node.level(), Feature::kReplicaSets);
+  return is_own ? node.id : node.owner;
+}
 
 bool needs_owner(const call::Any& call) {
   if (const auto* find = std::get_if<call::FindJobs>(&call)) return find->addressee().is_zero();

@@ -51,8 +51,10 @@ Bytes encode_advert(const NodeAdvert& advert) {
   const std::size_t parts = advert.cores == 0 ? 2 : advert.stated_level != kUnknownLevel ? (advert.credential_key ? 14 : 13) : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
-    out.array(consumer.can_kill ? 4 : 3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
-    if (consumer.can_kill) out.boolean(true);
+    const std::size_t fields = consumer.is_remote ? 6 : consumer.can_kill ? 4 : 3;
+    out.array(fields).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
+    if (fields > 3) out.boolean(consumer.can_kill);
+    if (fields > 4) out.boolean(consumer.is_remote).text(consumer.label);
   }
   out.bin(advert.registrations);
   if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
@@ -84,7 +86,9 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     consumer.topics = in.text(limits::kTopicBytes);
     consumer.parallel = static_cast<unsigned>(in.u64(limits::kParallel));
     if (fields > 3) consumer.can_kill = in.boolean();
-    for (; fields > 4 && in.ok(); --fields) in.skip();
+    if (fields > 4) consumer.is_remote = in.boolean();
+    if (fields > 5) consumer.label = in.text(limits::kNameBytes);
+    for (; fields > 6 && in.ok(); --fields) in.skip();
     advert.consumers.push_back(std::move(consumer));
   }
   advert.registrations = in.bin(bytes.size());

@@ -55,7 +55,8 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Ori
   };
   auto admitted = [events, done = std::move(done)](Result<Added> added) {
     if (!added) return done(fail(added.error()), Level::kDisk);
-    done(Committed{std::move(events->stored), std::move(added->ids)}, Level::kDisk);
+    done(Committed{std::move(events->stored), std::move(added->ids), std::move(added->repeats)},
+         Level::kDisk);
   };
   for (NewJob& job : items.jobs) job.level = Level::kDisk;
   owner_.admission().add(turn_, std::move(items.jobs), look_up, std::move(admitted), from, beside);
@@ -66,7 +67,7 @@ void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::B
   if (!made.job) return done(turn_, fire_event(made.event, mark));
   const auto admitted = [this, done](const Result<Added>& added) {
     done(turn_, added.map([](const Added& one) {
-      return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
+      return Port::Run{{one.ids.front(), false, one.existed(0)}, one.is_repeat(0)};
     }));
   };
   job::Origin from = of_schedules_;

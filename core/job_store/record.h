@@ -96,7 +96,8 @@ struct ExtendedState {
   std::uint32_t hand_backs = 0;
   TransferState travel{};
   std::vector<std::uint64_t> tried{};  // The workers that cannot run the job (see ReroutedJobs).
-  std::string worker{}, host{};  // For a job that failed, the names of its last node and host.
+  // The label and the host of the job's last consumer, or else the node's names if the job failed.
+  std::string worker{}, host{};
   // Replaces the priority in the job's contents, which cannot be rewritten.
   std::optional<std::uint8_t> priority{};
   bool id_from_tenant = false;  // See JobInfo::id_from_tenant.

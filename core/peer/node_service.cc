@@ -19,6 +19,12 @@ bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
              [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
 }
 
+bool is_only_owner(const NodeId& owner, CallRouter& router) {
+  return std::ranges::all_of(router.owners(), [&](const OwnerInfo& store) {
+    return store.id == owner || router.routing().choice().successor_of(store.id);
+  });
+}
+
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& call) {
   const PeerConfig& config = parts.node.config;
   Greeting greeting{.id = config.id,
@@ -36,6 +42,8 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& cal
                     .admitted_users = config.admitted_users,
                     .stated_level = kProtocolLevel};
   parts.router.routing().describe_owner(call.set, greeting);
+  if (call.asks_for_stores)
+    greeting.has_only_one_owner = is_only_owner(greeting.owner, parts.router);
   parts.revocations.tell_client(call.revocations, greeting);
   return greeting;
 }

@@ -62,6 +62,7 @@ class Peer final : private NodePort {
   void on_read(const Now& now, const Continuation& continuation);
   void on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took);
   void on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::uint64_t serial);
+  void on_job_confirmed(const Now& now, job::RunId run) { intake_.confirm_start(now, run); }
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
   void on_job_awaits(job::RunId run, const JobId& awaited) { intake_.set_awaited(run, awaited); }
   void on_connecting(const Now& now, const NodeId& node) { node_.membership.link_connecting(now.mono, node); }

@@ -79,7 +79,7 @@ Bytes part_answer(std::size_t count) {
 }
 
 Bytes whole_add_answer(const Added& added) {
-  const bool is_plain = added.existing.empty() && added.left_set.is_zero();
+  const bool is_plain = added.existing.empty() && added.repeats.empty() && added.left_set.is_zero();
   return part_answer(added.ids.size()) + (is_plain ? "" : call::to_bytes(added));
 }
 

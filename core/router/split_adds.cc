@@ -74,11 +74,13 @@ void CallRouter::collect(Ticket ticket, Ticket part, const Result<Answer>& answe
     all.ids[index] = one.ids.front();
     all.level = std::max(all.level, one.level);
     if (one.existed(0)) all.existing.push_back(index);
+    if (one.is_repeat(0)) all.repeats.push_back(index);
   } else {
     all.refused.push_back({index, answer.error()});
   }
   if (--joined->split->unanswered > 0) return;
   std::ranges::sort(all.existing);
+  std::ranges::sort(all.repeats);
   close_call(ticket, std::move(all));
 }
 

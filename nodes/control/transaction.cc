@@ -42,11 +42,12 @@ Result<Stored> publish_durable(CallTarget& target, const DurableEvent& event, Mi
   });
 }
 
-Result<WorkflowCall> to_call(Workflow workflow) {
+Result<WorkflowCall> to_call(Workflow workflow, BytesView request_digest) {
   WorkflowCall made{{.repeat = workflow.job.id.has_value()}};
   if (!workflow.job.id) randombytes_buf(&workflow.job.id.emplace(), sizeof(JobId));
   made.root = *workflow.job.id;
-  return append_workflow(made.call.items, std::move(workflow), WorkflowOrigin::kAdded)
+  return append_workflow(made.call.items, std::move(workflow), WorkflowOrigin::kAdded,
+                         request_digest)
       .map([&](std::size_t) { return std::move(made); });
 }
 
@@ -117,16 +118,19 @@ Result<EventId> Transaction::publish(const DurableEvent& event) {
   return took(append_item(items_, event, id)).map([&] { return id; });
 }
 
-Result<JobId> Transaction::add(JobSpec spec) {
-  if (const auto target = next_item(); !target) return fail(target.error());
-  repeat_ |= spec.id.has_value();
+Result<JobId> Transaction::add(JobSpec spec) { return control::add_to(*this, std::move(spec), {}); }
+
+Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_digest) {
+  if (const auto target = all.next_item(); !target) return fail(target.error());
+  all.repeat_ |= spec.id.has_value();
   if (!spec.id) randombytes_buf(&spec.id.emplace(), sizeof(JobId));
   const JobId id = *spec.id;
   auto job = to_new_job(std::move(spec));
   if (job && job->level == Level::kMemory)
     job = fail(Code::kInvalid,
                "a job of level memory is never stored, so it can't be part of a transaction");
-  return took(job.map([&](NewJob& good) { call::Put::whole(items_, good); })).map([&] {
+  if (job && !request_digest.empty()) job->extras.edit().request_digest = request_digest;
+  return all.took(job.map([&](NewJob& good) { call::Put::whole(all.items_, good); })).map([&] {
     return id;
   });
 }

@@ -14,7 +14,7 @@ struct WorkflowCall {
   call::Transact call{};
   JobId root{};
 };
-Result<WorkflowCall> to_call(Workflow workflow);
+Result<WorkflowCall> to_call(Workflow workflow, BytesView request_digest = {});
 Result<JobHandle> to_root_handle(std::shared_ptr<CallTarget> target, const Result<Answer>& answer,
                                  const JobId& root);
 Result<JobHandle> add_workflow(const std::shared_ptr<CallTarget>& target, Workflow workflow,

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "nodes/json/value_json.h"
+
 namespace headrace::database {
 
 // Line ends are ignored, because PostgreSQL's encode() writes them.
@@ -50,13 +52,14 @@ Result<Value> from_tags(const ParamSet& tags) {
   });
 }
 
-}  // namespace
+bool has_any_tag(const ParamSet& object) { return std::ranges::any_of(object, is_tag); }
 
-Result<Value> from_typed_json(const Value& json) {
+Result<Value> restore_types(const Value& json, bool (*is_typed)(const ParamSet&)) {
   if (const auto* array = json.get_if<Value::Array>()) {
     Value::Array values;
+    values.reserve(array->size());
     for (const Value& element : *array) {
-      auto value = from_typed_json(element);
+      auto value = restore_types(element, is_typed);
       if (!value) return value;
       values.push_back(std::move(*value));
     }
@@ -64,14 +67,25 @@ Result<Value> from_typed_json(const Value& json) {
   }
   const auto* object = json.get_if<ParamSet>();
   if (object == nullptr) return json;
-  if (std::any_of(object->begin(), object->end(), is_tag)) return from_tags(*object);
+  if (is_typed(*object)) return from_tags(*object);
   std::vector<Param> members;
+  members.reserve(object->size());
   for (const auto& [name, given] : *object) {
-    auto value = from_typed_json(given);
+    auto value = restore_types(given, is_typed);
     if (!value) return value;
-    members.push_back({name.substr(name.starts_with('$') ? 1 : 0), std::move(*value)});
+    members.push_back({name.substr(name.starts_with("$$") ? 1 : 0), std::move(*value)});
   }
-  return Value(ParamSet(std::move(members)));
+  ParamSet restored(std::move(members));
+  if (restored.size() == object->size()) return Value(std::move(restored));
+  return fail(Code::kInvalid, "an object has one key both as $name and as $$name; give only one");
+}
+
+}  // namespace
+
+Result<Value> from_typed_json(const Value& json) { return restore_types(json, has_any_tag); }
+
+Result<Value> from_ordinary_json(const Value& json) {
+  return restore_types(json, value_json::has_keys_of_typed_value);
 }
 
 }  // namespace headrace::database

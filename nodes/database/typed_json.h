@@ -12,6 +12,8 @@ namespace headrace::database {
 
 // Replaces those objects in parsed JSON by the values that they stand for. kInvalid.
 Result<Value> from_typed_json(const Value& json);
+// The same for JSON that may know nothing of these forms. Any other key with one `$` is kept.
+Result<Value> from_ordinary_json(const Value& json);
 Result<Bytes> from_base64(const std::string& text);
 
 }  // namespace headrace::database

@@ -48,11 +48,14 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::vector<DeferredWait*> deferred_waits{};
   bool has_returned = false, watches_refusals = false;
   std::atomic<bool> is_deferred{false};
+  std::atomic<bool> is_confirmed{false};  // See DeferredRun::confirm_start().
   // Only the handler's thread writes these two.
   bool has_waited = false;
   std::atomic<bool> wait_cancelled{false};  // By its consumer's stop, so a failure does not count.
   std::optional<ParamSet> params{};  // decoded when first asked for
-  bool unreadable = false;           // they could not be
+  std::atomic<bool> unreadable{false};  // they could not be
+  std::once_flag unpacking{};
+  std::optional<ParamSet> arguments{};  // Set by RunningJob::params() if they are in the payload.
   StartCheck start_check{};
   MonoTime began{};
   std::atomic<bool> disowned{false}, over{false};
@@ -62,6 +65,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   CallNumber waiting_call = 0;
 
   ~RunningJobState() { delete updates.load(); }
+  const ParamSet& stored_params();  // Unlike RunningJob::params(), reads nothing from the payload.
   RunUpdates& open_updates();
   void stop(StopReason reason);  // Keeps a later reason that is already set.
   void disown();  // nobody waits for its end

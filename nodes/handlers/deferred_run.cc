@@ -40,6 +40,11 @@ Result<void> DeferredRun::check_keep(const ParamSet& values) const {
   return RunUpdates::merge_kept(all, values).map([](const Bytes&) {});
 }
 
+void DeferredRun::confirm_start() const {
+  if (state_->is_confirmed.exchange(true) || state_->job->terms->time_limit == Millis{}) return;
+  state_->open_updates().while_open([&] { state_->consumer->has_notes(state_->era, state_->run); });
+}
+
 Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
   Result<void> lent;
   state_->open_updates().while_open(

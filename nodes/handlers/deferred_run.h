@@ -42,6 +42,8 @@ class DeferredRun final {
   // Like RunningJob::keep(), but stores several values together, and waits until `deadline`.
   Result<void> keep(const ParamSet& values, MonoTime deadline) const;
   Result<void> check_keep(const ParamSet& values) const;  // kInvalid: keep() would refuse them.
+  // For a remote consumer: the worker has the job, so a time limit now costs an attempt.
+  void confirm_start() const;
 
   // Tells the owner node which job the run waits for, and lets another job use the run's slot. Call
   // it again if the awaited job changes. kFull: too many handlers wait, so the run keeps its slot.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "core/call/job/task_params.h"
 #include "core/call/workflow/item.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
@@ -118,12 +119,14 @@ void RunningJob::on_stop(std::function<void(StopReason)> callback) {
 }
 
 const ParamSet& RunningJob::params() const {
-  if (!state_.params) {
-    auto params = decode_params(state_.job->params);
-    state_.unreadable = !params;
-    state_.params = std::move(params).value_or(ParamSet{});
-  }
-  return *state_.params;
+  const ParamSet& stored = state_.stored_params();
+  if (!has_arguments_in_payload(stored)) return stored;
+  std::call_once(state_.unpacking, [&] {
+    auto arguments = unpack_arguments(stored, payload());
+    state_.unreadable = !arguments;
+    state_.arguments = std::move(arguments).value_or(ParamSet{});
+  });
+  return *state_.arguments;
 }
 
 void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open_updates().progress(done, total); }
@@ -153,7 +156,7 @@ Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
 }
 
 DeferredJob RunningJob::defer() {
-  params();  // so that any thread may ask
+  state_.stored_params();  // so that any thread may ask
   state_.open_updates().defer();
   state_.is_deferred = true;
   return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
@@ -165,6 +168,17 @@ DeferredJob RunningJob::defer() {
 void DeferredJob::finish(const JobOutcome& outcome) const { state_->open_updates().finish(outcome.end()); }
 
 namespace runtime {
+
+RunningJobState& state_of(const RunningJob& job) { return job.state_; }
+
+const ParamSet& RunningJobState::stored_params() {
+  if (!params) {
+    auto decoded = decode_params(job->params);
+    if (!decoded) unreadable = true;
+    params = std::move(decoded).value_or(ParamSet{});
+  }
+  return *params;
+}
 
 RunUpdates& RunningJobState::open_updates() {
   if (RunUpdates* open = updates.load()) return *open;

@@ -107,6 +107,7 @@ void Runs::withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer) {
 void Runs::take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run) {
   const auto found = runs_.find(run);
   if (era != era_ || found == runs_.end()) return;
+  if (found->second->is_confirmed) peer.on_job_confirmed(now, run);
   auto [notes, serial] = found->second->open_updates().take_notes();
   peer.on_job_notes(now, run, std::move(notes), serial);
 }
@@ -145,7 +146,8 @@ void Runs::refuse_wait(const WaitRefused& refused) {
 
 void Runs::ended(const Now& now, Peer& peer, JobEnded ended) {
   if (ended.era != era_) return;
-  runs_.erase(ended.run);
+  if (const auto run = runs_.extract(ended.run); run && run.mapped()->is_confirmed)
+    peer.on_job_confirmed(now, ended.run);
   peer.on_job_ended(now, ended.run, std::move(ended.end), ended.took);
 }
 

@@ -1,15 +1,27 @@
 #include "nodes/json/json_parse.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <nlohmann/json.hpp>
 
 namespace headrace {
 namespace {
 
+// Whether `integer` is the shortest form of `value`, filled up with zeros.
+bool prints_alike(double value, std::string_view integer) {
+  std::array<char, 32> text{};
+  const char* end = std::to_chars(text.begin(), text.end(), value, std::chars_format::scientific).ptr;
+  std::string digits(text.cbegin(), std::find(text.cbegin(), end, 'e'));
+  std::erase(digits, '.');
+  return integer.substr(0, integer.find_last_not_of('0') + 1) == digits;
+}
+
 // Called by nlohmann's parser for each piece. Returning false ends the parse; error_ says why.
 class Builder final : public nlohmann::json_sax<nlohmann::json> {
  public:
-  Builder(std::size_t depth, std::size_t* values_left) : depth_(depth), values_left_(values_left) {}
+  Builder(std::size_t depth, LongIntegers long_integers)
+      : depth_(depth), long_integers_(long_integers) {}
 
   bool null() override { return put({}); }
   bool boolean(bool value) override { return put(value); }
@@ -18,6 +30,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   bool number_float(number_float_t value, const string_t& digits) override {
     const auto point = digits.find_first_not_of("-0123456789");
     if (point == string_t::npos) {
+      if (long_integers_ != LongIntegers::kRefused && prints_alike(value, digits)) return put(value);
       return stop("the integer " + digits +
                   " does not fit into 64 bits; write it as a string, or with a decimal point");
     }
@@ -75,10 +88,6 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     return put(std::move(done));
   }
   bool put(Value value) {
-    if (values_left_ != nullptr) {
-      if (*values_left_ == 0) return stop("the text has too many values");
-      --*values_left_;
-    }
     if (open_.empty()) {
       root_ = std::move(value);
     } else if (auto* array = open_.back().value.get_if<Value::Array>()) {
@@ -90,7 +99,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   const std::size_t depth_;
-  std::size_t* values_left_;
+  const LongIntegers long_integers_;
   Value root_;
   std::vector<Open> open_;
   std::string error_;
@@ -98,11 +107,11 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 
 }  // namespace
 
-Result<Value> parse_json(std::string_view text, std::size_t depth, std::size_t* values_left) {
+Result<Value> parse_json(std::string_view text, std::size_t depth, LongIntegers long_integers) {
   // The parser takes a NUL byte for the end of the text.
   if (text.find_first_not_of('\0', text.find('\0')) != std::string_view::npos)
     return fail(Code::kInvalid, "the JSON text contains a NUL byte; save it as UTF-8");
-  Builder builder(depth, values_left);
+  Builder builder(depth, long_integers);
   nlohmann::json::sax_parse(text.begin(), text.end(), &builder);
   return builder.take();
 }

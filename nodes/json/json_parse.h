@@ -8,9 +8,11 @@
 
 namespace headrace {
 
-// kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
-// Each value counts down `values_left`, and the parse fails if that number is used up.
+// What becomes of an integer outside of 64 bits. JavaScript and Go print some doubles like that.
+enum class LongIntegers : char { kRefused, kDoublesIfPrintedAlike };
+
+// kInvalid says what is wrong and where. No integer is rounded to other digits.
 Result<Value> parse_json(std::string_view text, std::size_t depth = limits::kValueDepth,
-                         std::size_t* values_left = nullptr);
+                         LongIntegers long_integers = LongIntegers::kRefused);
 
 }  // namespace headrace

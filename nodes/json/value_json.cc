@@ -27,6 +27,22 @@ struct ToJson {
   }
 };
 
+// Common libraries, such as Python's requests, also split lines at U+2028 and U+2029.
+std::string escape_line_separators(std::string text) {
+  constexpr std::string_view kFirstBytes = "\xe2\x80";
+  std::string escaped;
+  std::size_t copied = 0;
+  for (auto at = text.find(kFirstBytes); at != std::string::npos; at = text.find(kFirstBytes, at + 2)) {
+    const char last = text[at + 2];
+    if (last != '\xa8' && last != '\xa9') continue;
+    escaped.append(text, copied, at - copied).append(last == '\xa8' ? "\\u2028" : "\\u2029");
+    copied = at + 3;
+  }
+  if (copied == 0) return text;
+  escaped.append(text, copied);
+  return escaped;
+}
+
 }  // namespace
 
 std::string base64(BytesView bytes) {
@@ -57,29 +73,36 @@ Json to_json(const ParamSet& params) {
   return object;
 }
 
-Json to_typed_json(const Value& value) {
-  if (const auto* map = value.get_if<ParamSet>()) return to_typed_json(*map);
+Json to_typed_json(const Value& value, Keys keys) {
+  if (const auto* map = value.get_if<ParamSet>()) return to_typed_json(*map, keys);
   if (const auto* time = value.get_if<WallTime>()) return {{"$time", format_rfc3339(*time)}};
   if (const auto* real = value.get_if<double>(); real != nullptr && !std::isfinite(*real))
     return {{"$float", std::isnan(*real) ? "nan" : *real > 0 ? "inf" : "-inf"}};
   const auto* array = value.get_if<Value::Array>();
   if (array == nullptr) return value_json::to_json(value);
   Json json = Json::array();
-  for (const auto& element : *array) json.push_back(to_typed_json(element));
+  for (const auto& element : *array) json.push_back(to_typed_json(element, keys));
   return json;
 }
 
-Json to_typed_json(const ParamSet& params) {
+Json to_typed_json(const ParamSet& params, Keys keys) {
+  const auto* special = keys == Keys::kEscaped || has_keys_of_typed_value(params) ? "$" : "$$";
   Json::object_t object;
   object.reserve(params.size());
   for (const auto& [name, value] : params)
-    object.emplace_back(name.starts_with('$') ? '$' + name : name, to_typed_json(value));
+    object.emplace_back(name.starts_with(special) ? '$' + name : name, to_typed_json(value, keys));
   return object;
 }
 
+bool has_keys_of_typed_value(const ParamSet& object) {
+  if (object.size() == 2) return object.contains("$bytes") && object.contains("$ext");
+  return object.size() == 1 &&
+         (object.contains("$bytes") || object.contains("$time") || object.contains("$float"));
+}
+
 std::string line(const Json& json) {
-  return escape_c1_controls(json.dump(-1, ' ', false, Json::error_handler_t::replace),
-                            C1Escape::kJson);
+  return escape_line_separators(escape_c1_controls(
+      json.dump(-1, ' ', false, Json::error_handler_t::replace), C1Escape::kJson));
 }
 
 }  // namespace headrace::value_json

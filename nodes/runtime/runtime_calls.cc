@@ -201,7 +201,6 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
   }
   if (!setup_.internal.supervisor) warn_of_unprotected_authority();  // Otherwise the parent warns.
   config.one_thread = one_thread;
-  config.awaits_late_runs = setup_.internal.awaits_late_runs;
   auto threads = jobs_.reserve(one_thread ? 1 : config.parallel);
   if (!threads) return fail(threads.error());
   const auto key = ++last_consumer_;

@@ -42,7 +42,6 @@ struct InternalOptions {
   bool logs_abandoned_jobs = false;  // Otherwise the program reports abandoned_jobs() itself.
   bool is_beside_daemon = false;     // The node prefers the ports that a daemon's firewall admits.
   bool logs_opened_store = true;     // Otherwise the program logs opened_store() itself.
-  bool awaits_late_runs = false;     // For all consumers. See job::ConsumerConfig.
 };
 
 // As Node::open, for those programs.

@@ -3,50 +3,24 @@
 
 #include <algorithm>
 
-#include "core/base/reason.h"
 #include "core/call/job/argument_limit.h"
-#include "core/value/value_codec.h"
+#include "core/call/job/task_params.h"
 #include "headrace/limits/fields.h"
 #include "nodes/events/event_access.h"
 #include "nodes/runtime/runtime.h"
-#include "nodes/typed/sha256.h"
+#include "nodes/typed/large_arguments.h"
 #include "nodes/typed/task_declaration.h"
 
 namespace headrace {
 namespace {
 
-constexpr const char* kPartsParam = "$parts";
-constexpr const char* kDigestParam = "#digest";
-constexpr const char* kOverflowParam = "#payload";
-
-// Arguments that break a limit stay in a form that the add refuses.
-void move_large_arguments(JobSpec& spec) {
-  const auto plain = encode(spec.params);
-  if (plain || plain.error().reason != Reason::kParamsTooLarge || !spec.payload.empty()) return;
-  auto encoded = encode(Value(spec.params), SIZE_MAX);
-  if (!encoded) return;
-  const auto cut = encoded->size() > kArgumentBytes
-                       ? encoded->size()
-                       : std::min(encoded->size(), limits::kJobPayloadBytes);
-  spec.params = {{kDigestParam, runtime::sha256_hex(*encoded)},
-                 {kOverflowParam, to_hex(BytesView(*encoded).substr(cut))},
-                 {kPartsParam, {{"as", "payload"}}}};
-  encoded->resize(cut);
-  spec.payload = std::move(*encoded);
-}
-
+// A task must not run with default arguments in place of those that cannot be read.
 Result<JobOutcome> run_with_arguments(const runtime::UntypedTask::Run& run, RunningJob& job) {
-  const ParamSet& params = job.params();
-  const Value* parts = params.lookup(kPartsParam);
-  if (parts == nullptr || *parts != Value{{"as", "payload"}}) return run(params, job);
-  const auto hex = params.get<std::string>(kOverflowParam).value_or("");
-  const auto arguments = from_hex(hex, hex.size() / 2).and_then([&](const Bytes& overflow) {
-    if (overflow.empty()) return decode_value(job.payload(), kArgumentBytes);
-    return decode_value(Bytes(job.payload()) + overflow, kArgumentBytes);
+  const ParamSet& params = runtime::state_of(job).stored_params();
+  if (!has_arguments_in_payload(params)) return run(params, job);
+  return unpack_arguments(params, job.payload()).and_then([&](const ParamSet& arguments) {
+    return run(arguments, job);
   });
-  const auto map = arguments.and_then([](const Value& value) { return value.as_map(); });
-  if (map) return run(**map, job);
-  return fail(Code::kInvalid, "cannot read the job's payload: " + map.error().message);
 }
 
 // The topics let a Python parent decode each result by the annotation of the part's task.
@@ -144,6 +118,15 @@ JobOutcome outcome_of_exception(const std::exception_ptr& error) {
   JobOutcome outcome = JobOutcome::fail(std::move(why));
   const_cast<JobEnd&>(outcome.end()).unintended = true;  // Programs have no way to set this.
   return outcome;
+}
+
+void warn_of_lost_executor(const RunningJob& job) {
+  const auto& consumer = state_of(job).consumer;
+  if (!consumer->warn) return;
+  consumer->warn(LogCode::warning("task.executor_gone"),
+                 "the consumer of " + std::string(job.topic()) +
+                     " hands back each job, because its Asio context has been destroyed; destroy "
+                     "the Consumer before the context");
 }
 
 void on_closed(Node& node, std::weak_ptr<const std::function<void()>> callback) {

@@ -170,8 +170,57 @@ TEST_CASE("A coroutine runs a task, lends its place, and hands its job back at a
   CHECK(must(waiting.info()).state == JobState::kQueued);
 }
 
+namespace {
+
+// Collects the text of a node's log.
+class LogText final {
+ public:
+  Node open_worker_of(const Node& owner) {
+    return must(Node::open({.join = {owner.endpoint()}, .note = [this](const NodeNote& note) {
+                              const std::lock_guard lock(mutex_);
+                              text_ += note.text;
+                            }}));
+  }
+  bool has(const char* words) {
+    const std::lock_guard lock(mutex_);
+    return text_.find(words) != std::string::npos;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::string text_;
+};
+
+}  // namespace
+
+TEST_CASE("A child coroutine on another executor cannot lend the place, and the node says so") {
+  headrace::testing::TestNode owner;
+  must(owner.queues().declare("rig", {{"topics", "lab.>"}, {"concurrency", "1"}}, true, kLong));
+  LogText log;
+  auto node = log.open_worker_of(owner);
+  boost::asio::io_context io;
+  const auto handler = [&](Depth args) {
+    return boost::asio::co_spawn(io, descend(node, args), boost::asio::use_awaitable);
+  };
+  const auto worker = must(asio::consume(kDescend, node, io.get_executor(), handler));
+  const auto outer = must(owner.jobs().add(kDescend.bind({1})));
+  CHECK(eventually([&] {
+    io.run_for(Millis{10});
+    return log.has("this_coro::executor");
+  }));
+  CHECK(log.has(outer.id().hex().c_str()));
+  for (const auto& inner : must(owner.jobs().find({.state = JobState::kQueued})))
+    must(owner.jobs().stop(inner.id));
+  CHECK(eventually([&] {
+    io.run_for(Millis{10});
+    return is_terminal(must(outer.info()).state);
+  }));
+}
+
 TEST_CASE("The execution context of a coroutine may be destroyed before its consumer") {
-  headrace::testing::TestNode node;
+  headrace::testing::TestNode owner;
+  LogText log;
+  auto node = log.open_worker_of(owner);
   auto io = std::make_unique<boost::asio::io_context>();
   const auto handler = [&node](Depth args, RunningJob&) { return descend(node, args); };
   const auto worker = must(asio::consume(kDescend, node, io->get_executor(), handler));
@@ -184,4 +233,5 @@ TEST_CASE("The execution context of a coroutine may be destroyed before its cons
   // The job pauses, because each further delivery is handed back too.
   CHECK(eventually([&] { return must(waiting.info()).state == JobState::kDelayed; }));
   CHECK(must(waiting.info()).error.empty());
+  CHECK(eventually([&] { return log.has("context has been destroyed"); }));
 }

@@ -9,6 +9,8 @@
 #include "bindings/python/jobs/job_lines.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/workflows.h"
+#include "core/call/job/task_params.h"
+#include "nodes/handlers/consumer_entry.h"
 #include "nodes/threads/clock.h"
 #include "nodes/handlers/deferred_run.h"
 
@@ -53,7 +55,15 @@ py::object params_of(Run& run) {
     if (!run.live) {
       raise({Code::kClosed, "the handler has returned; read `params` while it runs"});
     }
-    run.params = from_params(run.live->params());
+    const ParamSet& stored = runtime::state_of(*run.live).stored_params();
+    const bool is_packed = has_arguments_in_payload(stored);
+    py::object params = from_params(stored);
+    if (is_packed) {  // Python's reader keeps the order of dicts.
+      const auto hold = run.live->hold();
+      const auto payload = py::memoryview::from_memory(run.payload.data(), std::ssize(run.payload));
+      params = py::module_::import("headrace._tasks.packing").attr("unpack")(params, payload);
+    }
+    run.params = std::move(params);
   }
   return run.params;
 }

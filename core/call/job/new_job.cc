@@ -57,7 +57,7 @@ Result<void> check_given_job(const NewJob& job) {
 }  // namespace
 
 std::size_t JobExtras::bytes() const {
-  return sizeof *this + option_heap_bytes(*this) + headers.size();
+  return sizeof *this + option_heap_bytes(*this) + headers.size() + request_digest.size();
 }
 
 Bytes JobExtras::named_options() const { return encode_options(job_options_sent_by_name(), *this); }

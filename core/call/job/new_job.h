@@ -19,6 +19,8 @@
 
 namespace headrace {
 
+inline constexpr std::size_t kRequestDigestBytes = 16;
+
 // The rarely used options of JobSpec, in the form that is sent and stored. A new option needs a
 // member at the end, and no change of fields(): see job_options_sent_by_name().
 struct JobExtras {
@@ -34,6 +36,8 @@ struct JobExtras {
   std::optional<WallTime> deadline{};
   Millis deadline_in{};
   KeyUntil key_until = KeyUntil::kReturned;
+  // No option. The gateway sets this hash, which an add with the same ID must have too, or none.
+  Bytes request_digest{};
 
   bool operator==(const JobExtras&) const = default;
   bool has_deadline() const { return deadline || deadline_in != Millis{}; }
@@ -60,6 +64,7 @@ struct JobExtras {
     if (named != before) set_named_options(named);
     f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
     f.later_if(deadline.has_value(), [&] { f.time(deadline); });
+    f.later_if(!request_digest.empty(), [&] { f.bin(request_digest, kRequestDigestBytes); });
   }
   Bytes named_options() const;
   void set_named_options(BytesView encoded);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/call/job/argument_limit.h"
 #include "core/value/value_codec.h"
 
 namespace headrace {
@@ -23,6 +24,28 @@ const ParamSet* metadata_in(const Value& group) {
 }
 
 }  // namespace
+
+bool has_arguments_in_payload(const ParamSet& params) {
+  const Value* parts = params.lookup(kPartsParam);
+  return parts != nullptr && *parts == Value{{"as", "payload"}};
+}
+
+Result<ParamSet> unpack_arguments(const ParamSet& params, BytesView payload) {
+  const auto hex = params.get<std::string>(kOverflowParam).value_or("");
+  auto decoded = from_hex(hex, hex.size() / 2).and_then([&](const Bytes& overflow) {
+    if (overflow.empty()) return decode_value(payload, kArgumentBytes);
+    return decode_value(Bytes(payload) + overflow, kArgumentBytes);
+  });
+  if (const auto map = decoded.and_then([](const Value& value) { return value.as_map(); }); !map)
+    return fail(Code::kInvalid, "cannot read the job's payload: " + map.error().message);
+  ParamSet arguments = std::move(*decoded->get_if<ParamSet>());
+  for (const auto& [name, value] : params) {
+    const bool is_of_packing =
+        name == kPartsParam || name == kDigestParam || name == kOverflowParam;
+    if (!is_of_packing && !arguments.contains(name)) arguments.set(name, value);
+  }
+  return arguments;
+}
 
 bool is_enqueued_by(BytesView params, const JobId& enqueuer) {
   ParamSet decoded;

@@ -1,16 +1,24 @@
-// Reads the reserved parameters of Python's tasks, as docs/internals/jobs.md describes them. Each
-// function takes the encoded parameters of a job.
+// Reads the reserved parameters of Python's tasks, as docs/internals/jobs.md describes them.
 #pragma once
 
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
+#include "headrace/params.h"
 
 namespace headrace {
+
+inline constexpr const char* kPartsParam = "$parts";
+inline constexpr const char* kDigestParam = "#digest";
+inline constexpr const char* kOverflowParam = "#payload";
 
 // Whether a task's arguments are in the job's payload, where an older worker would not find them.
 inline bool has_arguments_in_payload(BytesView params) {
   return params.ends_with("\246$parts\201\242as\247payload");
 }
+
+bool has_arguments_in_payload(const ParamSet& params);
+// Returns the parameters that such a job would have if they were small. kInvalid.
+Result<ParamSet> unpack_arguments(const ParamSet& params, BytesView payload);
 
 // Whether a run of the job `enqueuer` has added this job, and offers its unique key.
 bool is_enqueued_by(BytesView params, const JobId& enqueuer);

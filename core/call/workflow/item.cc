@@ -49,7 +49,8 @@ struct EarliestStart {
 
 class WorkflowWriter final {
  public:
-  explicit WorkflowWriter(WorkflowOrigin origin) : origin_(origin) {}
+  WorkflowWriter(WorkflowOrigin origin, BytesView request_digest)
+      : origin_(origin), request_digest_(request_digest) {}
 
   // `parent` is the position of the parent's job, and 0 for the root itself.
   // NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
@@ -87,6 +88,7 @@ class WorkflowWriter final {
       });
     });
     if (!good) return fail("the job " + shown(topic_) + " of the workflow: ", good.error());
+    if (jobs_ == 0 && !request_digest_.empty()) job->extras.edit().request_digest = request_digest_;
     EncodedStep step{static_cast<std::uint32_t>(jobs_++ - parent), mode, std::move(*job)};
     call::Put::whole(steps_, step);
     if (steps_.size() + kHeadBytes <= limits::kTransactionBytes) return {};
@@ -96,6 +98,7 @@ class WorkflowWriter final {
   static constexpr std::size_t kHeadBytes = 7;
 
   const WorkflowOrigin origin_;
+  const BytesView request_digest_;
   Bytes steps_;
   std::size_t jobs_ = 0;
   std::string topic_;
@@ -120,8 +123,9 @@ tl::unexpected<Error> workflow_too_large(const std::string& limit) {
                   "; let some of its jobs return the rest as workflows");
 }
 
-Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin) {
-  WorkflowWriter writer(origin);
+Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin,
+                                    BytesView request_digest) {
+  WorkflowWriter writer(origin, request_digest);
   return writer.write(workflow, 0, 1, {}).map([&] { return writer.append_to(items); });
 }
 

@@ -16,7 +16,9 @@ namespace headrace {
 enum class WorkflowOrigin : std::uint8_t { kAdded, kReturned };
 
 // Returns the number of jobs. `items` is unchanged after an error, whose message names the job.
-Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin);
+// The root gets `request_digest` (see JobExtras).
+Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin,
+                                    BytesView request_digest = {});
 tl::unexpected<Error> workflow_too_large(const std::string& limit);
 std::optional<OnFailure> parse_on_failure(std::string_view word);  // "fail", "run" or "stop".
 

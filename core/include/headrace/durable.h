@@ -50,6 +50,9 @@ struct Stored {
 struct Committed {
   std::vector<Stored> events{};
   std::vector<JobId> jobs{};  // For a deduplicated job, the ID of the job that holds the key.
+  // The ascending positions in `jobs` whose IDs were already known. An owner node that runs release
+  // 0.5 or older reports none.
+  std::vector<std::size_t> repeated_jobs{};
 };
 
 // The options of a durable registration. They apply to its inbox, and to its delivery streams on

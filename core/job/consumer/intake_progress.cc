@@ -20,8 +20,7 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
   for (const auto& [run, running] : running_) {
     works |= !running.refused && !running.late && !failures_.predicts_failure(now - running.since);
     const bool has_ended =
-        running.refused ||
-        (running.late && consumers_.at(running.consumer).config.awaits_late_runs);
+        running.refused || (running.late && consumers_.at(running.consumer).config.is_remote);
     if (!has_ended || running.waits) continue;  // A run that waits has lent its slot.
     Ended& of_consumer = ended[running.consumer];
     if (of_consumer.count++ == 0 || ended_at(running) < ended_at(*of_consumer.oldest))

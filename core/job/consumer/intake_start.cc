@@ -125,6 +125,7 @@ bool JobIntake::start_first(Turn& turn, Consumer& consumer) {
   consumer.prefetch.on_start(*job);
   const RunId run = consumer.last_run = ++last_run_;
   Running& running = running_.emplace(run, Running{consumer.number, job, turn.mono}).first->second;
+  running.is_unconfirmed = consumer.config.is_remote;
   if (terms.alone) lone_.push_back({run, job->token});
   if (const auto place = job->shared_place()) ++places_[*place];
   running.asked = job->must_ask(turn.mono + suspended_);

@@ -55,6 +55,16 @@ void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
   if (known) next_watch_ = std::min(next, watched.report_at);
 }
 
+void JobIntake::confirm_start(const Now& now, RunId run) {
+  const auto at = running_.find(run);
+  if (at == running_.end()) return;
+  Running& running = at->second;
+  // fail_overdue() has spared this run only because it might not have begun.
+  if (std::exchange(running.is_unconfirmed, false) && running.late && !running.refused &&
+      !running.job->terms->in_order)
+    watch(now, run).fail_at = now.mono;
+}
+
 void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
   Running& running = running_.at(run);
   if (running.late) reason = StopReason::kTimeLimit;
@@ -140,10 +150,10 @@ void JobIntake::fail_overdue(Turn& turn, RunId run) {
   const Terms& terms = *running.job->terms;
   // A coroutine first gets time to clean up, which supervise() ends.
   const bool cleans_up = supervision_ && supervision_->cancellable.contains(running.job->topic);
-  if (!std::exchange(running.late, true) && (terms.in_order || cleans_up)) {
+  const bool may_wait = terms.in_order || cleans_up || running.is_unconfirmed;
+  if (!std::exchange(running.late, true) && may_wait) {
     // On a supervised node, the run keeps its place until it returns or its process is killed.
-    const bool keeps_place =
-        supervision_ || consumers_.at(running.consumer).config.awaits_late_runs;
+    const bool keeps_place = supervision_ || consumers_.at(running.consumer).config.is_remote;
     watch(turn, run).fail_at = keeps_place ? kNever : turn.mono + terms.grace();
     if (overrun_) keep_reporting(run);
     return tell_to_stop(turn, run);

@@ -75,8 +75,11 @@ std::vector<ConsumerAdvert> JobIntake::adverts() const {
   std::vector<ConsumerAdvert> adverts;
   for (const auto& [number, consumer] : consumers_) {
     if (consumer.stopped) continue;
-    for (const auto& pattern : consumer.config.topics.patterns())
-      adverts.push_back({number, pattern.text(), consumer.config.parallel, consumer.config.kills_work || supervision_});
+    const ConsumerConfig& config = consumer.config;
+    for (const auto& pattern : config.topics.patterns()) {
+      adverts.push_back({number, pattern.text(), config.parallel, config.kills_work || supervision_,
+                         config.is_remote, config.label});
+    }
   }
   return adverts;
 }
@@ -238,13 +241,14 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   consumer->second.automatic.on_run(took);
   consumer->second.moved = turn.mono;
   const auto watched = watched_.find(run);
-  if (end.kind == JobEnd::Kind::kHandBack && watched != watched_.end() && watched->second.stop_at <= turn.mono) {
+  const bool may_have_run = !running.is_unconfirmed || end.kind != JobEnd::Kind::kHandBack;
+  if (may_have_run && end.kind == JobEnd::Kind::kHandBack && watched != watched_.end() && watched->second.stop_at <= turn.mono) {
     // Else it would begin again for ever.
     const auto limit = format_duration(running.job->terms->soft_time_limit);
     end = {JobEnd::Kind::kFail, {}, "it was interrupted at its soft time limit of " + limit, {}};
     end.unintended = true;
   }
-  if (running.late) end = too_late(*running.job);
+  if (may_have_run && running.late) end = too_late(*running.job);
   const bool is_postponed = end.kind == JobEnd::Kind::kHandBack && end.retry_after;
   if (end.kind == JobEnd::Kind::kOk) {
     failures_ = {};

@@ -85,6 +85,8 @@ struct ConsumerAdvert {
   std::string topics;  // a topic or a pattern
   unsigned parallel = 1;
   bool can_kill = false;  // The consumer obeys Order::kill_in.
+  bool is_remote = false;  // These two are as in ConsumerConfig.
+  std::string label{};
 };
 
 struct ConsumerConfig {
@@ -94,7 +96,10 @@ struct ConsumerConfig {
   bool may_pause = false;      // see ConsumerOptions::pause_when_failing
   bool kills_work = false;     // see ConsumerOptions::kills_work
   bool one_thread = false;  // As in ConsumerOptions. Only the status report uses it.
-  bool awaits_late_runs = false;  // A restricted run keeps its place after its time limit, until it ends.
+  // The jobs' code runs in another process, as behind the gateway. So the loss of this node is no
+  // evidence against a job, and a restricted run keeps its place after its time limit until it ends.
+  bool is_remote = false;
+  std::string label{};  // If set, jobs show this name in place of the node's name.
 };
 
 struct KnownHome {
@@ -161,6 +166,8 @@ class JobIntake final {
   void set_awaited(RunId run, const JobId& awaited);
   // What the handler has noted since the last call. `serial` grows; JobNoted tells when the owner has it.
   void note(Turn& turn, RunId run, Notes newer, std::uint64_t serial);
+  // The worker of a remote consumer has the job. Until then, a time limit costs the job no attempt.
+  void confirm_start(const Now& now, RunId run);
   // The handler of `run` has returned after `took`.
   void ended(Turn& turn, RunId run, JobEnd end, Nanos took);
 
@@ -228,6 +235,7 @@ class JobIntake final {
     MonoTime refused_at{};
     bool has_waited = false;        // for another job
     bool is_reported_late = false;  // to the parent of a supervised process
+    bool is_unconfirmed = false;    // See confirm_start().
     MonoTime alone_until{};         // Until then it bars other runs although it waits.
 
     bool bars_lone_runs(MonoTime now) const;

@@ -61,7 +61,8 @@ struct Window {
   // The consumer accepts Order::stalled, and items that state the owner's protocol level.
   bool takes_level = false;
   ProtocolLevel level = kUnknownLevel;
-  bool can_kill = false;  // See ConsumerAdvert.
+  bool can_kill = false, is_remote = false;  // See ConsumerAdvert.
+  std::string label{}, host{};               // Both are empty unless the consumer has a label.
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;
   // Null once the consumer has left the advert. It finishes its jobs, and gets no more.

@@ -115,6 +115,20 @@ HttpResponse invalid_head_response() {
                    std::to_string(limits::kHttpRequestBytes) + " bytes\n"};
 }
 
+// Empty unless the head is valid as far as the limit, and goes on.
+std::optional<HttpResponse> oversized_head_response(std::string_view received,
+                                                    const RequestParser& parser,
+                                                    boost::beast::error_code error) {
+  if (parser.is_header_done() || error != http::error::need_more ||
+      received.size() < limits::kHttpRequestBytes)
+    return {};
+  const auto limit = " too long; the limit for the URL and the headers together is " +
+                     std::to_string(limits::kHttpRequestBytes) + " bytes\n";
+  if (received.find('\n') >= limits::kHttpRequestBytes)
+    return HttpResponse{414, "the URL is" + limit};
+  return HttpResponse{431, "the headers are" + limit};
+}
+
 // A proxy in front of the server must not be able to disagree about the end of a request.
 std::optional<HttpResponse> persistent_refusal_of(const RequestParser& parser,
                                                   boost::beast::error_code error) {
@@ -259,7 +273,8 @@ std::optional<HttpHead> parse_persistent_http_head(std::string_view received) {
   boost::beast::error_code error;
   auto head = parse_head(received, parser, error);
   if (!head) return head;
-  head->refusal = persistent_refusal_of(parser, error);
+  head->refusal = oversized_head_response(received, parser, error);
+  if (!head->refusal) head->refusal = persistent_refusal_of(parser, error);
   head->has_chunked_body = !head->refusal && parser.chunked();
   head->keeps_alive = !head->refusal && parser.keep_alive();
   return head;

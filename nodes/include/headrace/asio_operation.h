@@ -25,7 +25,7 @@
 #include <stop_token>
 #include <vector>
 
-#include "headrace/jobs.h"
+#include "headrace/unlent_wait.h"
 
 namespace headrace::asio::detail {
 
@@ -100,6 +100,19 @@ class JobCoroutine final {
     return nullptr;
   }
 
+  static bool any_runs(Operations::Table& table) {
+    const std::lock_guard lock(table.mutex);
+    return !table.jobs.empty();
+  }
+  static std::vector<DeferredJob> all_of(Operations::Table& table) {
+    const std::lock_guard lock(table.mutex);
+    std::vector<DeferredJob> all;
+    for (const auto& [executor, weak] : decltype(table.jobs)(table.jobs)) {  // A job may end here.
+      if (const auto job = weak.lock()) all.push_back(job->deferred());
+    }
+    return all;
+  }
+
   const DeferredJob& deferred() const { return deferred_; }
   std::stop_token stop_token() const { return stop_.get_token(); }
   void on_wait_closed() {
@@ -147,9 +160,15 @@ class Operation final {
 
   auto executor() const { return work_.get_executor(); }
   // In a job's coroutine, the returned handle lends the slot of that job.
-  JobHandle awaiting(const JobHandle& awaited) const {
-    const auto job = job_.lock();
-    return job ? awaited.awaited_by(job->deferred()) : awaited;
+  // Elsewhere, a job may be waiting through another coroutine, which the wait cannot know.
+  JobHandle awaiting(const JobHandle& awaited) {
+    if (const auto job = job_.lock()) return awaited.awaited_by(job->deferred());
+    if (const auto table = Operations::of(executor()); JobCoroutine::any_runs(*table)) {
+      after(runtime::kSuspectWaitsAfter, [table, awaited] {
+        runtime::warn_if_holding_up(JobCoroutine::all_of(*table), awaited);
+      });
+    }
+    return awaited;
   }
   std::stop_token stop_token() const { return source_.get_token(); }
   void on_stop(std::function<void()> action) { on_stop_.emplace(stop_token(), std::move(action)); }

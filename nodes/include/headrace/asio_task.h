@@ -94,10 +94,15 @@ class Spawner final {
   Spawner& operator=(const Spawner&) = delete;
 
   template <typename Call>
-  JobOutcome spawn(const std::shared_ptr<Call>& call, RunningJob& running) const {
-    const std::lock_guard lock(table_->mutex);
+  JobOutcome spawn(const std::shared_ptr<Call>& call, RunningJob& running) {
+    std::unique_lock lock(table_->mutex);
     const auto entry = table_->open.find(number_);
-    if (entry == table_->open.end()) return JobOutcome::hand_back();
+    if (entry == table_->open.end()) {
+      const bool warns = !running.stopping() && !std::exchange(has_warned_, true);
+      lock.unlock();
+      if (warns) runtime::warn_of_lost_executor(running);
+      return JobOutcome::hand_back();
+    }
     const auto& tracked = *static_cast<boost::asio::any_io_executor*>(entry->second.get());
     // The job has a strand of its own, by which an operation recognizes the job's coroutine.
     const boost::asio::any_io_executor strand = boost::asio::make_strand(tracked);
@@ -114,6 +119,7 @@ class Spawner final {
  private:
   const std::shared_ptr<Operations::Table> table_;
   std::uint64_t number_ = 0;
+  bool has_warned_ = false;  // Guarded by the table's mutex.
   std::shared_ptr<const std::function<void()>> release_;
 };
 

@@ -24,9 +24,12 @@
 
 namespace headrace {
 
+class RunningJob;
+
 namespace runtime {
 struct ConsumerHandle;
 struct RunningJobState;
+RunningJobState& state_of(const RunningJob& job);
 }  // namespace runtime
 
 // Receives the outcome of a call that never blocks. headrace/node.h has the rules.
@@ -109,6 +112,7 @@ class RunningJob {
   explicit RunningJob(runtime::RunningJobState& state) : state_(state) {}
   JobId id() const;
   std::string_view topic() const;
+  // If a task or the gateway has moved large parameters into payload(), reads them from there.
   const ParamSet& params() const;
   BytesView payload() const;
   unsigned attempt() const;  // 1 for the first attempt.
@@ -183,6 +187,7 @@ class RunningJob {
   [[nodiscard]] DeferredJob defer();
 
  private:
+  friend runtime::RunningJobState& runtime::state_of(const RunningJob& job);
   runtime::RunningJobState& state_;
 };
 

@@ -21,6 +21,7 @@ class Transaction;
 
 namespace control {  // This namespace is internal.
 Result<Committed> commit(Transaction& all, Deadline deadline);
+Result<JobId> add_to(Transaction& all, JobSpec spec, BytesView request_digest);
 }  // namespace control
 
 // Stores durable events and jobs atomically. Nothing is stored before commit(), and destroying an
@@ -52,6 +53,7 @@ class Transaction {
 
  private:
   friend Result<Committed> control::commit(Transaction& all, Deadline deadline);
+  friend Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_digest);
   explicit Transaction(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
   Result<std::shared_ptr<CallTarget>> next_item();
   Result<void> took(Result<void> item);

@@ -104,6 +104,7 @@ struct UntypedTask {
 Result<Value> part_results(const RunningJob& job, Millis timeout);
 // The outcome of a handler that has thrown `error`. The node logs that outcome.
 JobOutcome outcome_of_exception(const std::exception_ptr& error);
+void warn_of_lost_executor(const RunningJob& job);
 // Calls `callback` when the node has closed, unless the callback has expired by then.
 void on_closed(Node& node, std::weak_ptr<const std::function<void()>> callback);
 

@@ -18,7 +18,6 @@ from .._values.passing import PARTS
 from .._workflow_spec import WorkflowSpec
 from .enqueue_hooks import EnqueueHooks
 from .hooks import Hook, shared_job_hooks
-from .packing import is_packed, unpack
 from .workflow import Gathered, Workflow
 
 if TYPE_CHECKING:
@@ -62,16 +61,14 @@ class TaskRunner:
         self._enqueue_hooks = enqueue_hooks
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        params = job.params
-        takes_results = PARTS in params and PARTS in (params := self._unpacked(job))
-        passed = (self._results(job, params).argument(),) if takes_results else ()
+        params = self._params_of(job)
+        passed = (self._results(job, params).argument(),) if PARTS in params else ()
         args, kwargs = self._begin(job, params, passed)
         return self._encode(job, function(*args, **kwargs))
 
     async def acall(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        params = job.params
-        takes_results = PARTS in params and PARTS in (params := self._unpacked(job))
-        passed = (await self._results(job, params).aargument(),) if takes_results else ()
+        params = self._params_of(job)
+        passed = (await self._results(job, params).aargument(),) if PARTS in params else ()
         args, kwargs = self._begin(job, params, passed)
         return self._encode(job, await function(*args, **kwargs))
 
@@ -100,9 +97,9 @@ class TaskRunner:
                 stack.push(_note_failure)
             return await self.acall(function, job)
 
-    def _unpacked(self, job: RunningJob) -> dict[str, Any]:
+    def _params_of(self, job: RunningJob) -> dict[str, Any]:
         try:
-            return unpack(job.params, job.payload) if is_packed(job.params) else job.params
+            return job.params
         except Invalid as error:
             raise self._refusal(job, str(error)) from None
 

@@ -30,7 +30,8 @@ inline constexpr std::size_t kGatewayTokens = 256;
 inline constexpr std::size_t kGatewayLeaves = 64;
 // The streams of workers. The streams of events have the same limit.
 inline constexpr std::size_t kGatewayStreams = 1000;
-// A stream drops events while this much is unsent.
+inline constexpr std::size_t kGatewayLabelBytes = 64;
+// While this much of a stream is unsent, its events wait in the buffer of its subscription.
 inline constexpr std::size_t kGatewayUnsentEventBytes = 1 << 20;
 // The longest wait for a job or a reply.
 inline constexpr Millis kGatewayWait{60'000};

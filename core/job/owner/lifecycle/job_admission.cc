@@ -199,7 +199,7 @@ void JobAdmission::answer(Turn& turn, Pending& add) {
   const bool created = storage_.next_number() != first;
   if (created && alone && added->ids.size() == 1) sender_.on_single_add(first);
   // Without a commit in this turn, the answer would have to wait for some later sync.
-  if (added && (!added->existing.empty() || added->repeats > 0)) storage_.journal().touch();
+  if (added && (!added->existing.empty() || !added->repeats.empty())) storage_.journal().touch();
   storage_.journal().cut(turn);
   add.done(std::move(added));
 }
@@ -239,8 +239,8 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest&& add) {
     // A repeat needs the commit too, because the first add may not be on disk yet.
     if (job.level != Level::kMemory) turn.batch(job.level);
     if (add.known.contains(i)) {
+      added.repeats.push_back(added.ids.size());
       added.ids.push_back(*job.id);
-      ++added.repeats;
     } else if (const auto holder = holder_of(turn, add, i)) {
       added.existing.push_back(added.ids.size());
       added.ids.push_back(holder->id);

@@ -45,8 +45,8 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (!job->extended->removed) count(turn, lane, state);
   if (state == JobState::kExpired || job->extended->stop_cause == FactKind::kDeadline)
     lane.lane_set.progress.has_lost_job = true;
-  if (const auto* node =
-          is_failure(state) && job->consumer ? nodes_.find(*job->consumer) : nullptr) {
+  const bool needs_name = is_failure(state) && job->consumer && job->extended->worker.empty();
+  if (const auto* node = needs_name ? nodes_.find(*job->consumer) : nullptr) {
     job->extended.edit().worker = node->facts.name;
     job->extended.edit().host = host_of(node->facts.name, node->facts.tags);
   }

@@ -55,6 +55,7 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   extras.retry_of = job.id;
   extras.expires = extras.deadline = std::nullopt;
   extras.deadline_in = {};
+  extras.request_digest.clear();
   // The old job still holds a key with a window, so the retry would count as its duplicate.
   if (std::exchange(extras.unique_for, {}) != Millis{}) extras.unique.clear();
   if (queues_.table()->find(extras.queue) == nullptr) extras.queue.clear();

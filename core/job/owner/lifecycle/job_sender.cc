@@ -219,11 +219,14 @@ void JobSender::set_conditions(const Now& now, Job& job, const Lane& lane, const
   const bool fenced =
       window.takes_orders &&
       (frees_key || paced || (is_limited(lane) && window.key.node != storage_.self()));
-  if (fenced || job.extended || queue.lease != kLease) {
+  if (fenced || job.extended || queue.lease != kLease || !window.label.empty()) {
     ExtendedState& extended = job.extended.edit();
     extended.fenced = fenced;
-    extended.alone =
-        window.takes_orders && extended.on_probation() && queue.max_crashes != kNoLimit;
+    // A remote consumer's node serves many workers, which a lone run would halt for nothing.
+    extended.alone = window.takes_orders && !window.is_remote && extended.on_probation() &&
+                     queue.max_crashes != kNoLimit;
+    extended.worker = window.label;
+    extended.host = window.host;
     extended.granted = false;
     extended.lease = window.takes_orders ? queue.lease : std::max<Millis>(queue.lease, kLease);
   }

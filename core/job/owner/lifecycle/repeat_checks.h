@@ -12,24 +12,31 @@ struct JobContent {
   std::string_view topic;
   BytesView params;
   std::uint64_t payload_bytes = 0;
+  BytesView request_digest{};  // Counts only if both adds have one.
   bool operator==(const JobContent& other) const {
     return topic == other.topic && payload_bytes == other.payload_bytes &&
+           (request_digest == other.request_digest || request_digest.empty() ||
+            other.request_digest.empty()) &&
            (params == other.params || without_metadata(params) == without_metadata(other.params));
   }
 };
 
 inline JobContent content_of(const NewJob& job) {
-  return {job.topic, job.params, job.payload.size()};
+  return {job.topic, job.params, job.payload.size(), job.extras->request_digest};
 }
-inline JobContent content_of(const Job& job) { return {job.topic, job.params, job.payload_bytes}; }
+inline JobContent content_of(const Job& job) {
+  return {job.topic, job.params, job.payload_bytes, job.extras->request_digest};
+}
 
 inline Result<void> check_content(const NewJob& job, const JobContent& known) {
   if (content_of(job) == known) return {};
   // The message does not name the other job's topic, which the caller may not be allowed to see.
+  const char* compared = job.extras->request_digest.empty()
+                             ? "topic, parameters or payload"
+                             : "topic, parameters, payload, options or parts";
   return fail(Code::kInvalid,
-              "the id " + job.id->hex() +
-                  " belongs to a job whose topic, parameters or payload differ from "
-                  "this job's: give each job its own id or idempotency key");
+              "the id " + job.id->hex() + " belongs to a job whose " + compared +
+                  " differ from this job's: give each job its own id or idempotency key");
 }
 
 // `known` is 0 if only the ID of the other job is left.

@@ -39,6 +39,7 @@ ActiveJob& ActiveJobs::add(const Now& now, JobPtr job, std::uint64_t place, Wind
                      (job->notes ? job->notes->bytes() : 0);
   ActiveJob& active = jobs_[job->number];
   active = {std::move(job), place, ActiveJob::Stage::kLeaving, &window, bytes, window.share, ready};
+  active.is_remote = window.is_remote;
   ++window.share->held;
   leaving_bytes_ += bytes;
   window.bytes += bytes;

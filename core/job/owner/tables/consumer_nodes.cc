@@ -97,18 +97,22 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
     for (const auto& advert : node.consumers) {
       if (dispatcher_.find({id, advert.number, queue.number}) != nullptr) continue;
       if (!TopicPattern::parse(advert.topics)) continue;
-      dispatcher_.open({.key = {id, advert.number, queue.number},
-                        .id = {advert.number, name},
-                        .life = node.life,
-                        .sender = WindowSender(incarnation_, forgotten_ << 32),
-                        .queue = &queue,
-                        .slots = std::max(advert.parallel, 1U),
-                        .takes_orders = supports(node.facts.level, Feature::kJobOrders),
-                        .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
-                        .level = node.facts.level,
-                        .can_kill = advert.can_kill,
-                        .heard = turn.mono},
-                       advertised_topics(node.consumers, advert.number));
+      dispatcher_.open(
+          {.key = {id, advert.number, queue.number},
+           .id = {advert.number, name},
+           .life = node.life,
+           .sender = WindowSender(incarnation_, forgotten_ << 32),
+           .queue = &queue,
+           .slots = std::max(advert.parallel, 1U),
+           .takes_orders = supports(node.facts.level, Feature::kJobOrders),
+           .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
+           .level = node.facts.level,
+           .can_kill = advert.can_kill,
+           .is_remote = advert.is_remote,
+           .label = advert.label,
+           .host = advert.label.empty() ? "" : host_of(node.facts.name, node.facts.tags),
+           .heard = turn.mono},
+          advertised_topics(node.consumers, advert.number));
     }
     const auto most = rests ? 0 : queue.spec.places_at(node.facts.tags, node.facts.cores);
     dispatcher_.limit(turn, id, queue, most);

@@ -1,5 +1,7 @@
 #include "core/job/owner/tables/job_storage.h"
 
+#include "core/rows/hosts.h"
+
 namespace headrace::job {
 
 JobPtr JobStorage::find_memory_job(const JobId& id) const {
@@ -28,7 +30,9 @@ void JobStorage::log_delivery(const Now& now, Job& job, DeliveryOutcome outcome,
   const NodeId node = job.dispatch ? job.dispatch->consumer : job.consumer.value_or(NodeId{});
   job.delivery_log.edit().add({
       .node = node,
-      .worker = std::string(journal_.worker_names().find(node)),
+      .worker = job.extended->worker.empty()
+                    ? std::string(journal_.worker_names().find(node))
+                    : display_name(job.extended->host, job.extended->worker),
       .started = job.dispatch ? job.dispatch->started : job.started.value_or(now.wall),
       .ended = now.wall,
       .outcome = outcome,

@@ -27,8 +27,9 @@ struct ActiveJob {
   WallTime ready{};     // When the job became due.
   wire::ItemId item{};  // Set when the job is sent.
   bool may_run = false;
-  bool early = false;  // The job has left, but the store may still show it as waiting.
-  MonoTime heard{};    // Of a detached job: the time of its consumer's last message.
+  bool is_remote = false;  // See ConsumerAdvert. The value outlasts the window.
+  bool early = false;      // The job has left, but the store may still show it as waiting.
+  MonoTime heard{};        // Of a detached job: the time of its consumer's last message.
   std::uint64_t notes_serial = 0;
   MonoTime purged_until{};      // The job is dropped if it is handed back before this time.
   std::uint8_t urgency = 0;     // Its priority or, after aging, that of the jobs which it passes.

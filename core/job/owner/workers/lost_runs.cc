@@ -83,7 +83,7 @@ void LostRuns::end_killed(Turn& turn, Job& job) {
 void LostRuns::count_loss(Turn& turn, const JobPtr& job) {
   ExtendedState& extended = job->extended.edit();
   job->deliveries = job->dispatch->deliveries;
-  ++extended.silent_ends;
+  if (!active_.at(job->number).is_remote) ++extended.silent_ends;
   if (extended.alone) ++extended.crashes;
   const Lane& lane = queues_.lane(job->lane);
   lane.lane_set.progress.on_failure(turn.mono, turn.wall - job->dispatch->started, job->number);

@@ -4,7 +4,8 @@
 // a run counts as a crash. The consumer may still be running the job. If a second run would break
 // an order or a limit, or would wrongly count a crash, the job is detached and stays ACTIVE until
 // the consumer answers, its process is known to have ended, or a deadline passes. Any other job is
-// requeued at once, and RunReports may resume its dispatch.
+// requeued at once, and RunReports may resume its dispatch. The loss of a remote consumer's node,
+// such as a gateway, does not count towards probation.
 #pragma once
 
 #include "core/job/owner/staging/result_stager.h"
