@@ -12,35 +12,35 @@
 #include "nodes/database/typed_json.h"
 #include "nodes/database/workflow_lines.h"
 #include "nodes/json/json_parse.h"
+#include "nodes/typed/large_arguments.h"
 #include "tools/cli/jobs/job_of_line.h"
+#include "tools/gateway/body_limits.h"
 #include "tools/gateway/fields.h"
 
 namespace headrace::gateway {
 namespace {
 
-// `values` is what is left of the body's limit.
-Result<Value> parse_part(std::string_view text, std::size_t& values) {
+using Subject = BodyLimits::Subject;
+
+Result<Value> parse_part(std::string_view text, BodyLimits& body_limits) {
   constexpr std::size_t kLevelsAroundValues = 8;
   if (text.empty()) return fail(Code::kInvalid, "the request has no body; send JSON");
-  auto value = parse_json(text, limits::kValueDepth + kLevelsAroundValues, &values);
+  if (const auto fits = body_limits.check(text); !fits) return fail(fits.error());
+  auto value = parse_json(text, limits::kValueDepth + kLevelsAroundValues,
+                          LongIntegers::kDoublesIfPrintedAlike);
   if (value) return value;
-  if (values == 0) {
-    return fail(Code::kInvalid, "the body is too large: the limit is " +
-                                    std::to_string(limits::kGatewayBodyValues) +
-                                    " JSON values; send such data as a payload");
-  }
   if (!is_utf8(text)) return fail(Code::kInvalid, "the body is not UTF-8; send JSON in UTF-8");
   return fail(Code::kInvalid, "invalid JSON: " + printable(value.error().message, 300));
 }
 
-Result<Value> parse_body(std::string_view body) {
-  auto values = limits::kGatewayBodyValues;
-  return parse_part(body, values);
+Result<Value> parse_body(std::string_view body, Subject subject = Subject::kJobs) {
+  BodyLimits body_limits(body, subject);
+  return parse_part(body, body_limits);
 }
 
 template <typename Read>
-auto read_object_body(std::string_view body, const Read& read) {
-  return parse_body(body).and_then([&](const Value& object) {
+auto read_object_body(std::string_view body, const Read& read, Subject subject = Subject::kJobs) {
+  return parse_body(body, subject).and_then([&](const Value& object) {
     Fields fields(object);
     return fields.finish(read(fields));
   });
@@ -48,6 +48,7 @@ auto read_object_body(std::string_view body, const Read& read) {
 
 Result<JobSpec> job_of_fields(Fields fields) {
   JobSpec job{.params = fields.typed_map("params"), .payload = fields.payload()};
+  runtime::move_large_arguments(job);
   return fields.rest().and_then(
       [&](const ParamSet& options) { return cli::job_of_object(options, std::move(job)); });
 }
@@ -106,12 +107,12 @@ Result<Workflow> workflow_of_lines(std::string_view body) {
   constexpr std::size_t kChunk = 64 << 10;
   cli::JsonRecords records;
   auto lines = workflow_reader();
-  auto values = limits::kGatewayBodyValues;
+  BodyLimits body_limits(body, Subject::kJobs);
   for (bool is_last = false; !is_last; body.remove_prefix(std::min(kChunk, body.size()))) {
     is_last = body.empty();
     is_last ? records.finish() : records.feed(body.substr(0, kChunk));
     while (const auto record = records.next()) {
-      auto job = record->fault.empty() ? parse_part(record->text, values)
+      auto job = record->fault.empty() ? parse_part(record->text, body_limits)
                                        : fail(Code::kInvalid, record->fault);
       if (!job) return fail("line " + std::to_string(record->line) + ": ", job.error());
       const auto good = lines.add(record->line, std::move(*job->get_if<ParamSet>()));
@@ -147,7 +148,7 @@ void read_success(Fields& fields, Report& report) {
   });
   const auto to_success = [&](const Value& json) -> Result<JobOutcome> {
     if (workflow) return fail(Code::kInvalid, "give either this key or 'workflow'");
-    auto success = database::from_typed_json(json).map(JobOutcome::ok);
+    auto success = database::from_ordinary_json(json).map(JobOutcome::ok);
     if (success && success->end().kind == JobEnd::Kind::kOk) return success;
     return fail(Code::kInvalid, success ? success->end().error : success.error().message);
   };
@@ -194,6 +195,15 @@ Result<Report> to_report(const Value& object) {
   return fields.finish(std::move(report));
 }
 
+// The label appears in logs and tables.
+Result<std::string> to_label(const Value& value) {
+  auto label = Fields::to_text(value);
+  if (!label || (label->size() <= limits::kGatewayLabelBytes && printable(*label) == *label))
+    return label;
+  return fail(Code::kInvalid, "give at most " + std::to_string(limits::kGatewayLabelBytes) +
+                                  " bytes, without control characters");
+}
+
 }  // namespace
 
 Result<JobSpec> read_job_body(std::string_view body) { return parse_body(body).and_then(to_job); }
@@ -212,28 +222,43 @@ Result<Workflow> read_workflow_body(std::string_view body) {
 }
 
 Result<EventBody> read_event_body(std::string_view body) {
-  return read_object_body(body, [](Fields& fields) { return read_event(fields, false); });
+  return read_object_body(
+      body, [](Fields& fields) { return read_event(fields, false); }, Subject::kEvent);
 }
 
 Result<RequestBody> read_request_body(std::string_view body) {
-  return read_object_body(body, [](Fields& fields) {
-    return RequestBody{read_message(fields),
-                       fields.duration("timeout", limits::kGatewayWait).value_or(Millis{5000})};
-  });
+  return read_object_body(
+      body,
+      [](Fields& fields) {
+        return RequestBody{read_message(fields),
+                           fields.duration("timeout", limits::kGatewayWait).value_or(Millis{5000})};
+      },
+      Subject::kEvent);
 }
 
 Result<WorkBody> read_work_body(std::string_view body) {
   auto work = read_object_body(body, [](Fields& fields) {
     return WorkBody{
         fields.texts("topics"),
-        static_cast<unsigned>(fields.number("parallel", 1, limits::kParallel).value_or(1))};
+        static_cast<unsigned>(fields.number("parallel", 1, limits::kParallel).value_or(1)),
+        fields.read("label", to_label).value_or(""),
+        fields.flag("heartbeats").value_or(false),
+        fields.flag("soft_time_limit").value_or(false),
+        fields.texts("take_over")};
   });
   if (!work || !work->topics.empty()) return work;
   return fail(Code::kInvalid, "key 'topics': give a list with at least one topic or pattern");
 }
 
-Result<std::vector<Report>> read_reports_body(std::string_view body) {
-  return read_object_body(body, [](Fields& fields) { return fields.list("reports", to_report); });
+Result<ReportsBody> read_reports_body(std::string_view body) {
+  return read_object_body(body, [](Fields& fields) {
+    ReportsBody all{fields.list("reports", to_report), fields.text("stream")};
+    const auto takes_jobs = fields.flag("take_jobs");
+    all.takes_jobs = takes_jobs.value_or(true);
+    if (takes_jobs && all.stream.empty())
+      fields.refuse("take_jobs", {Code::kInvalid, "also give 'stream', from the line 'hello'"});
+    return all;
+  });
 }
 
 void continue_trace(const Headers& from, Additions& additions) {

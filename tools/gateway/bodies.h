@@ -30,6 +30,10 @@ struct Additions {
 struct WorkBody {
   std::vector<std::string> topics{};  // At least one.
   unsigned parallel = 1;
+  std::string label{};
+  bool sends_heartbeats = false;
+  bool knows_soft_limits = false;
+  std::vector<std::string> take_over{};  // The names of deliveries.
 };
 
 struct Report {
@@ -43,13 +47,19 @@ struct Report {
   std::unique_ptr<Workflow> workflow{};
 };
 
+struct ReportsBody {
+  std::vector<Report> reports{};
+  std::string stream{};  // If set, the request is also a heartbeat of this stream.
+  bool takes_jobs = true;
+};
+
 Result<JobSpec> read_job_body(std::string_view body);
 Result<Additions> read_transaction_body(std::string_view body);
 Result<Workflow> read_workflow_body(std::string_view body);
 Result<EventBody> read_event_body(std::string_view body);
 Result<RequestBody> read_request_body(std::string_view body);
 Result<WorkBody> read_work_body(std::string_view body);
-Result<std::vector<Report>> read_reports_body(std::string_view body);
+Result<ReportsBody> read_reports_body(std::string_view body);
 
 // Apply daemon::continue_trace() to each job and event.
 void continue_trace(const Headers& from, Additions& additions);

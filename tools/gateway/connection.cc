@@ -231,6 +231,8 @@ void Connection::respond(HttpResponse response) {
   // The next request can follow an unread body only if all of that body is here already.
   if (head_.has_chunked_body || head_.body_bytes > input_.size()) head_.keeps_alive = false;
   input_.erase(0, head_.body_bytes);
+  if (response.status == 429 || response.status == 503)
+    response.headers.emplace_back("Retry-After", "1");
   ++context_.responses.at(static_cast<std::size_t>(response.status));
   auto text = daemon::format_http_response(std::move(response), head_, {.compress = false});
   output_ = output_.empty() ? std::move(text) : output_ + text;

@@ -70,6 +70,14 @@ class ConnectionExchange final : public Exchange,
   }
 
   std::uint64_t sent_bytes() const override { return sent_; }
+  bool when_sent(std::uint64_t bytes, std::function<void()> sent) override {
+    const transport::MutexLock lock(mutex_);
+    if (sent_ >= bytes) return false;
+    awaited_bytes_ = bytes;
+    if (!is_detached_) on_sent_.swap(sent);
+    return true;
+  }
+
   void end_stream() override {
     transport::MutexLock lock(mutex_);
     if (is_detached_ || is_finished_) return;
@@ -99,13 +107,22 @@ class ConnectionExchange final : public Exchange,
     return calls;
   }
 
-  void count_sent(std::size_t bytes) { sent_ += bytes; }
+  void count_sent(std::size_t bytes) {
+    std::function<void()> sent;
+    transport::MutexLock lock(mutex_);
+    sent_ += bytes;
+    if (sent_ >= awaited_bytes_) sent.swap(on_sent_);
+    lock.unlock();
+    if (sent) sent();
+  }
+
   // Discards the recorded calls and all later ones. Returns the callback of on_close() if it is due.
   std::function<void()> detach() {
     Calls discarded;
-    std::function<void()> closed;
+    std::function<void()> closed, sent;
     const transport::MutexLock lock(mutex_);
     is_detached_ = true;
+    sent.swap(on_sent_);
     std::swap(discarded, calls_);
     closed.swap(on_close_);
     if (is_finished_) return {};
@@ -129,6 +146,8 @@ class ConnectionExchange final : public Exchange,
   transport::Mutex mutex_;
   Calls calls_ HEADRACE_GUARDED_BY(mutex_);
   std::function<void()> on_close_ HEADRACE_GUARDED_BY(mutex_);
+  std::function<void()> on_sent_ HEADRACE_GUARDED_BY(mutex_);
+  std::uint64_t awaited_bytes_ HEADRACE_GUARDED_BY(mutex_) = 0;
   std::uint64_t written_ HEADRACE_GUARDED_BY(mutex_) = 0;
   bool is_stream_ HEADRACE_GUARDED_BY(mutex_) = false;
   bool is_finished_ HEADRACE_GUARDED_BY(mutex_) = false;  // By respond() or end_stream().

@@ -1,23 +1,34 @@
 #include "tools/gateway/deliveries.h"
 
-#include <set>
-
 #include "core/base/timers/leases.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/threads/clock.h"
+#include "tools/console/access.h"
 #include "tools/gateway/fields.h"
 
 namespace headrace::gateway {
 
+namespace {
+
+constexpr std::size_t kDeliveryNameBytes = 32, kPrefixBytes = 8;
+
+}  // namespace
+
+Deliveries::Deliveries(Log log)
+    : prefix_(console::random_token().substr(0, kPrefixBytes)), log_(std::move(log)) {}
+
 JobOutcome Deliveries::start(RunningJob& job, const std::shared_ptr<Worker>& worker) {
-  const auto delivery = std::make_shared<Delivery>(job, worker);
+  auto name = console::random_token().replace(0, kPrefixBytes, prefix_);
+  const auto line = job_line(job, name, worker->stream().keys());
+  if (!line) return JobOutcome::cancel("invalid arguments: " + line.error().message);
+  const auto delivery = std::make_shared<Delivery>(std::move(name), job, worker);
   {
     const std::lock_guard lock(mutex_);
     by_name_[delivery->name()] = delivery;
     ++started_;
   }
-  delivery->send();
+  delivery->send(*line);
   return JobOutcome::later();
 }
 
@@ -25,8 +36,8 @@ JobOutcome Deliveries::start(RunningJob& job, const std::shared_ptr<Worker>& wor
 Deliveries::DeliveryPtr Deliveries::find(const Token& token, const std::string& name) const {
   const std::lock_guard lock(mutex_);
   const auto found = by_name_.find(name);
-  const bool is_own =
-      found != by_name_.end() && found->second->worker().token().entry().name == token.entry().name;
+  const bool is_own = found != by_name_.end() &&
+                      found->second->worker()->token().entry().name == token.entry().name;
   return is_own ? found->second : nullptr;
 }
 
@@ -40,35 +51,49 @@ Deliveries::DeliveryPtr Deliveries::claim(const Token& token, const Report& repo
   return delivery;
 }
 
-Result<void> Deliveries::post_reports(const Request& request) {
-  auto reports = read_reports_body(request.body);
-  if (!reports) return fail(reports.error());
+Result<bool> Deliveries::check(const Token& token, const std::vector<Report>& reports) const {
   bool may_wait = false;
-  for (const Report& report : *reports) {
-    const auto delivery = report.keep.empty() ? nullptr : find(*request.token, report.delivery);
-    if (!delivery) continue;
-    if (const auto fits = delivery->check(report); !fits)
+  for (const Report& report : reports) {
+    const auto delivery = report.keep.empty() ? nullptr : find(token, report.delivery);
+    // Such a report may be logged, and the log may block.
+    may_wait |= delivery || is_foreign(report.delivery);
+    if (const auto fits = delivery ? delivery->check(report) : Result<void>{}; !fits)
       return fail("key 'keep' of the delivery " + report.delivery + ": ", fits.error());
-    may_wait = true;
   }
-  auto task = [this, exchange = request.exchange, token = request.token,
-               all = std::make_shared<std::vector<Report>>(std::move(*reports))] {
-    answer(*exchange, apply(*token, *all));
-    return Result<void>{};
-  };
-  if (!may_wait) return task();
-  tasks_.start(request.exchange, request.body.size(), std::move(task));
-  return {};
+  return may_wait;
+}
+
+bool Deliveries::is_foreign(const std::string& name) const {
+  return name.size() == kDeliveryNameBytes && !name.starts_with(prefix_);
+}
+
+void Deliveries::warn_of_foreign(const Token& token, const Report& report) {
+  constexpr Millis kWarnEvery{10'000};
+  {
+    const std::lock_guard lock(mutex_);
+    if (runtime::mono_now() < warns_again_at_) return;
+    warns_again_at_ = runtime::mono_now() + kWarnEvery;
+  }
+  log_(LogCode::warning("gateway.foreign_report"),
+       std::string(report.outcome ? "an outcome" : "a report") + " of token " +
+           shown(token.entry().name) +
+           " is dropped, because another gateway has sent the delivery " + shown(report.delivery) +
+           ", or this gateway before its restart; the job runs again; let each worker send all its "
+           "requests to one gateway");
 }
 
 Json Deliveries::apply(const Token& token, std::vector<Report>& reports) {
   constexpr Millis kWaitForCheckpoints{1000};
   const auto deadline = runtime::mono_now() + kWaitForCheckpoints;
   Json stop = Json::array(), unknown = Json::array(), unconfirmed = Json::array();
+  Json rare = Json::object();  // Keys that release 0.5 lacks, and that are left out when empty.
   for (Report& report : reports) {
     const auto delivery = claim(token, report);
     if (!delivery) {
       unknown.push_back(report.delivery);
+      if (!is_foreign(report.delivery)) continue;
+      rare["foreign"].push_back(report.delivery);
+      warn_of_foreign(token, report);
       continue;
     }
     delivery->update(report, deadline);
@@ -77,11 +102,14 @@ Json Deliveries::apply(const Token& token, std::vector<Report>& reports) {
       continue;
     }
     if (auto order = delivery->stop_order(); !order.is_null()) stop.push_back(std::move(order));
+    if (delivery->has_soft_notice()) rare["soft_time_limit"].push_back(report.delivery);
     if (!delivery->is_checkpoint_stored()) unconfirmed.push_back(report.delivery);
   }
-  return {{"stop", std::move(stop)},
-          {"unknown", std::move(unknown)},
-          {"unconfirmed", std::move(unconfirmed)}};
+  Json all{{"stop", std::move(stop)},
+           {"unknown", std::move(unknown)},
+           {"unconfirmed", std::move(unconfirmed)}};
+  all.update(rare);
+  return all;
 }
 
 Result<void> Deliveries::get_parts(const Request& request) {
@@ -100,7 +128,7 @@ Result<void> Deliveries::get_parts(const Request& request) {
     parts.push_back({{"index", part.index},
                      {"id", part.id.hex()},
                      {"state", to_string(part.state)},
-                     {"result", to_typed_json(part.result)},
+                     {"result", to_typed_json(part.result, request.keys)},
                      {"error", part.error.empty() ? Json() : Json(part.error)}});
   }
   answer(*request.exchange, {{"total", page->total},
@@ -110,13 +138,10 @@ Result<void> Deliveries::get_parts(const Request& request) {
 }
 
 void Deliveries::ask_all_to_stop() {
-  std::set<std::shared_ptr<Worker>> workers;
-  {
-    const std::lock_guard lock(mutex_);
-    for (const auto& [name, delivery] : by_name_)
-      workers.insert(delivery->worker().shared_from_this());
-  }
-  for (const auto& worker : workers) worker->ask_runs_to_stop();
+  std::unique_lock lock(mutex_);
+  const auto all = by_name_;
+  lock.unlock();
+  for (const auto& [name, delivery] : all) delivery->ask_to_stop();
 }
 
 void Deliveries::end_lost_runs(bool is_listening) {
@@ -130,10 +155,10 @@ void Deliveries::end_lost_runs(bool is_listening) {
     lost_ += lost.size();
   }
   for (const auto& delivery : lost) {
-    delivery->worker().close();  // Otherwise the job could go to the same worker again.
+    delivery->worker()->close();  // Otherwise the job could go to the same worker again.
     log_(LogCode::warning("gateway.worker_lost"),
-         "a worker of token " + shown(delivery->worker().token().entry().name) +
-             " has not reported on job " + delivery->job().id().hex() + " for " +
+         delivery->worker()->description() + " has not reported on job " +
+             delivery->job().id().hex() + " for " +
              format_duration(timers::kHttpWorkerIsLostAfter));
     is_listening ? delivery->finish_as_lost() : delivery->hand_back();
   }

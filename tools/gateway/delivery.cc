@@ -2,41 +2,12 @@
 
 #include "core/base/timers/leases.h"
 #include "core/base/words.h"
-#include "tools/console/access.h"
+#include "core/call/job/task_params.h"
+#include "nodes/handlers/consumer_entry.h"
+#include "tools/gateway/loss_counts.h"
 
 namespace headrace::gateway {
 namespace {
-
-constexpr const char* kLossesKey = "$gateway_losses";
-// A deploy or a network fault should not cost an attempt, but a job that kills its workers must end.
-constexpr unsigned kFreeLosses = 2;
-
-Json stop_json(const std::string& delivery, StopReason reason) {
-  return {{"delivery", delivery}, {"reason", runtime::name_of(reason)}};
-}
-
-Json job_line(const RunningJob& job, const std::string& delivery) {
-  const auto or_null = [](std::string_view text) { return text.empty() ? Json() : Json(text); };
-  ParamSet kept = job.kept();
-  kept.erase(kLossesKey);
-  auto [payload_key, payload] = daemon::payload_member(Bytes(job.payload()));
-  Json::object_t line;
-  line.reserve(16);  // The object would copy its values to grow.
-  line["type"] = "job";
-  line["delivery"] = delivery;
-  line["id"] = job.id().hex();
-  line["topic"] = job.topic();
-  line["params"] = to_typed_json(job.params());
-  line[payload_key] = std::move(payload);
-  line["headers"] = job.headers();
-  line["key"] = or_null(job.key());
-  line["attempt"] = job.attempt();
-  line["last_attempt"] = job.is_last_attempt().value_or(false);
-  line["last_error"] = or_null(job.last_error());
-  line["kept"] = to_typed_json(kept);
-  line["parts"] = job.part_reader().size();
-  return line;
-}
 
 Result<void> add_with_success(RunningJob job, Additions& additions) {
   if (additions.jobs.empty() && additions.events.empty()) return {};
@@ -50,38 +21,119 @@ Result<void> add_with_success(RunningJob job, Additions& additions) {
 
 }  // namespace
 
-Delivery::Delivery(RunningJob& job, std::shared_ptr<Worker> worker)
-    : name_(console::random_token()), worker_(std::move(worker)), deferred_(job.defer()) {}
+Result<std::string> job_line(const RunningJob& job, const std::string& delivery, Keys keys) {
+  const auto or_null = [](std::string_view text) { return text.empty() ? Json() : Json(text); };
+  const ParamSet& stored = runtime::state_of(job).stored_params();
+  BytesView payload = job.payload();
+  std::optional<ParamSet> arguments;
+  if (has_arguments_in_payload(stored)) {
+    auto unpacked = unpack_arguments(stored, payload);
+    if (!unpacked) return fail(unpacked.error());
+    arguments = std::move(*unpacked);
+    // A worker of release 0.5 may decode the payload itself. No such worker asks for plain keys.
+    if (keys == Keys::kPlain) {
+      payload = {};
+    } else {
+      for (const auto& [name, value] : stored) arguments->set(name, value);
+    }
+  }
+  ParamSet kept = job.kept();
+  for (const char* key : LossCounts::kKeys) kept.erase(key);
+  auto [payload_key, payload_text] = daemon::payload_member(Bytes(payload));
+  Json::object_t line;
+  line.reserve(16);  // The object would copy its values to grow.
+  line["type"] = "job";
+  line["delivery"] = delivery;
+  line["id"] = job.id().hex();
+  line["topic"] = job.topic();
+  line["params"] = to_typed_json(arguments ? *arguments : stored, keys);
+  line[payload_key] = std::move(payload_text);
+  line["headers"] = job.headers();
+  line["key"] = or_null(job.key());
+  line["attempt"] = job.attempt();
+  line["last_attempt"] = job.is_last_attempt().value_or(false);
+  line["last_error"] = or_null(job.last_error());
+  line["kept"] = to_typed_json(kept, keys);
+  line["parts"] = job.part_reader().size();
+  return daemon::line(std::move(line)) + '\n';
+}
 
-void Delivery::send() {
-  const auto line = daemon::line(job_line(job(), name_)) + '\n';
-  renew();
-  line_end_ = worker_->stream().write(line);
-  job().on_stop([name = name_, weak = std::weak_ptr(worker_)](StopReason reason) {
-    Json stop{{"type", "stop"}};
-    stop.update(stop_json(name, reason));
-    if (const auto worker = weak.lock()) worker->stream().write(daemon::line(stop) + '\n');
+Delivery::Delivery(std::string name, RunningJob& job, std::shared_ptr<Worker> worker)
+    : name_(std::move(name)), origin_(worker), deferred_(job.defer()), worker_(std::move(worker)) {}
+
+std::shared_ptr<Worker> Delivery::worker() const {
+  const std::lock_guard lock(mutex_);
+  return worker_;
+}
+
+void Delivery::send(const std::string& job_line) {
+  heard_at_ = runtime::mono_now();
+  line_end_ = origin_->stream().write(job_line);
+  job().on_stop([weak = weak_from_this()](StopReason) {
+    if (const auto self = weak.lock()) self->send_news();
   });
+}
+
+void Delivery::send_news() {
+  Json line = stop_order();
+  if (!line.is_null()) {
+    line = {{"type", "stop"}, {"delivery", name_}, {"reason", line["reason"]}};
+  } else if (has_soft_notice()) {
+    line = {{"type", "soft_time_limit"}, {"delivery", name_}};
+  } else {
+    return;
+  }
+  worker()->stream().write(daemon::line(line) + '\n');
+}
+
+void Delivery::move_to(std::shared_ptr<Worker> worker) {
+  {
+    const std::lock_guard lock(mutex_);
+    worker_.swap(worker);
+  }
+  worker->close();
+  renew();
+  send_news();
+}
+
+// A run keeps the reason kSoftTimeLimit when its consumer is interrupted.
+void Delivery::ask_to_stop() {
+  const bool was_only_notified = has_soft_notice();
+  is_closing_ = true;
+  origin_->ask_runs_to_stop();
+  if (was_only_notified) send_news();
+}
+
+void Delivery::renew() {
+  heard_at_ = runtime::mono_now();
+  worker()->renew();
 }
 
 // A worker cannot report a job whose line is still on its way.
 bool Delivery::is_lost() {
   if (sent_before_ < line_end_) {
-    const auto sent = worker_->stream().sent_bytes();
-    if (std::exchange(sent_before_, sent) < sent) renew();
+    const auto sent = origin_->stream().sent_bytes();
+    if (std::exchange(sent_before_, sent) < sent) heard_at_ = runtime::mono_now();
   }
   return runtime::mono_now() - heard_at_.load() >= timers::kHttpWorkerIsLostAfter;
 }
 
 // The checkpoint must leave room for the count of losses.
 Result<void> Delivery::check(const Report& report) const {
-  if (report.keep.contains(kLossesKey))
-    return fail(Code::kInvalid, std::string("the name ") + kLossesKey + " is reserved");
-  return run_.check_keep(ParamSet(report.keep).set(kLossesKey, UINT32_MAX));
+  for (const char* key : LossCounts::kKeys) {
+    if (report.keep.contains(key))
+      return fail(Code::kInvalid, std::string("the name ") + key + " is reserved");
+  }
+  return run_.check_keep(ParamSet(report.keep).set(LossCounts::kTotalKey, UINT32_MAX));
 }
 
 void Delivery::update(const Report& report, MonoTime deadline) {
   RunningJob run = job();
+  if (!is_reported_.exchange(true)) {
+    run_.confirm_start();
+    if (LossCounts losses(run.kept()); losses.on_report())
+      static_cast<void>(run_.keep(losses.checkpoint(), MonoTime{}));
+  }
   if (report.progress) run.progress(report.progress->done, report.progress->total);
   for (const auto& line : report.log) run.log(line);
   if (report.keep.empty()) return;
@@ -96,8 +148,15 @@ bool Delivery::is_checkpoint_stored() const {
 }
 
 Json Delivery::stop_order() const {
-  const auto reason = job().stop_reason();
-  return reason == StopReason::kNone ? Json() : stop_json(name_, reason);
+  auto reason = job().stop_reason();
+  if (reason == StopReason::kSoftTimeLimit && worker()->knows_soft_limits())
+    reason = is_closing_ ? StopReason::kClosing : StopReason::kNone;
+  if (reason == StopReason::kNone) return {};
+  return {{"delivery", name_}, {"reason", runtime::name_of(reason)}};
+}
+
+bool Delivery::has_soft_notice() const {
+  return job().stop_reason() == StopReason::kSoftTimeLimit && worker()->knows_soft_limits();
 }
 
 void Delivery::finish(Report& report) {
@@ -114,13 +173,15 @@ void Delivery::finish(Report& report) {
 
 // A loss that cannot be counted fails the attempt, so that the job still ends.
 void Delivery::finish_as_lost() {
-  const auto losses = job().kept().get<std::uint32_t>(kLossesKey).value_or(0) + std::uint64_t{1};
-  const auto counted = job().keep(kLossesKey, losses, Millis{0});
-  const auto why = "the worker sent the gateway no report for " +
-                   format_duration(timers::kHttpWorkerIsLostAfter);
+  LossCounts losses(job().kept());
+  const bool is_free = losses.on_loss(is_reported_);
+  const auto kept = run_.keep(losses.checkpoint(), MonoTime{});
+  const bool is_counted = kept || kept.error().code != Code::kInvalid;
+  const auto why = worker()->description() + " sent the gateway no report for " +
+                   format_duration(timers::kHttpWorkerIsLostAfter) +
+                   (is_reported_ ? "" : ", and has never confirmed the delivery");
   job().log(why);
-  const bool is_free = losses <= kFreeLosses && (counted || counted.error().code != Code::kInvalid);
-  deferred_.finish(is_free ? JobOutcome::hand_back() : JobOutcome::fail(why));
+  deferred_.finish(is_free && is_counted ? JobOutcome::hand_back() : JobOutcome::fail(why));
 }
 
 }  // namespace headrace::gateway

@@ -5,6 +5,19 @@
 
 namespace headrace::gateway {
 
+namespace {
+
+constexpr const char* kEventStreamType = "text/event-stream; charset=utf-8";
+
+// For the last moment before the port closes. After any other status, a browser never dials again.
+Result<void> end_at_once(const Request& request) {
+  request.exchange->begin_stream(kEventStreamType);
+  request.exchange->end_stream();
+  return {};
+}
+
+}  // namespace
+
 // Only the forwarding thread uses the counts.
 struct EventStreams::Reader {
   Stream stream;
@@ -16,30 +29,38 @@ struct EventStreams::Reader {
 Result<void> EventStreams::open(const Request& request) {
   Fields query(request.query);
   const auto topic = query.required_text("topic");
-  const auto options = query.finish(OnOptions{.where = query.text("where")});
+  // The oldest events are dropped, so that a gap is reported where the events are missing.
+  const auto options = query.finish(OnOptions{.where = query.text("where"),
+                                              .latest = query.flag("latest").value_or(false),
+                                              .overflow = Overflow::kDropOldest});
   if (!options) return fail(options.error());
   if (auto started = thread_->start(); !started) return started;
-  auto subscription = request.token->client().subscribe(topic, *options);
+  auto subscription = request.token->client()->subscribe(topic, *options);
+  if (!subscription && subscription.error().code == Code::kClosed) return end_at_once(request);
   if (!subscription) return fail(subscription.error());
   const std::shared_ptr<Reader> reader(new Reader{Stream(request), std::move(*subscription)});
   const std::weak_ptr weak(reader);
 
   const std::lock_guard lock(mutex_);
-  if (is_closed_) return shutting_down();
+  if (is_closed_) return end_at_once(request);
   if (readers_.size() >= limits::kGatewayStreams) return too_many_streams();
   readers_.push_back(reader);
-  request.exchange->begin_stream("text/event-stream");
+  request.exchange->begin_stream(kEventStreamType);
   request.exchange->on_close([weak] {
     if (const auto closed = weak.lock()) closed->stream.close();
   });
-  // The client's thread may call this late, and must not become the reader's last owner.
-  reader->subscription.buffer()->watch([this, thread = thread_, weak] {
+  reader->subscription.buffer()->watch(waker_of(reader));
+  forward_soon(reader);
+  return {};
+}
+
+// Another thread may call the function late, and must not become the reader's last owner.
+std::function<void()> EventStreams::waker_of(const std::shared_ptr<Reader>& reader) {
+  return [this, thread = thread_, weak = std::weak_ptr(reader)] {
     thread->push([this, weak] {
       if (const auto ready = weak.lock()) forward_soon(ready);
     });
-  });
-  forward_soon(reader);
-  return {};
+  };
 }
 
 void EventStreams::forward_soon(const std::shared_ptr<Reader>& reader) {
@@ -51,20 +72,21 @@ void EventStreams::forward(const std::shared_ptr<Reader>& reader) {
   reader->is_due = false;
   EventQueue& buffer = *reader->subscription.buffer();
   for (int count = 0; count < kEventsInTurn; ++count) {
-    const auto next = buffer.poll();
+    constexpr auto kMost = limits::kGatewayUnsentEventBytes;
+    const bool is_full = reader->stream.unsent_bytes() >= kMost &&
+                         reader->stream.await_room(kMost, waker_of(reader));
+    const auto next = is_full ? std::optional<ReceivedEvent>() : buffer.poll();
     if (!next || !reader->stream.is_open()) return reader->stream.close();
-    const bool has_room = reader->stream.unsent_bytes() < limits::kGatewayUnsentEventBytes;
-    if (*next && !has_room) buffer.drop();
     const auto drops = buffer.dropped();
     dropped_ += drops - std::exchange(reader->counted_drops, drops);
-    if (has_room && drops > reader->reported_drops) {
+    if (is_full) return;
+    if (drops > reader->reported_drops) {
       const Json gap{{"dropped", drops - std::exchange(reader->reported_drops, drops)}};
       reader->stream.write("event: gap\ndata: " + daemon::line(gap) + "\n\n");
     }
     if (!*next) return reader->stream.ping_if_idle(": ping\n\n");
-    if (!has_room) continue;
     Json event = daemon::to_json(**next);
-    event["params"] = to_typed_json((*next)->params);
+    event["params"] = to_typed_json((*next)->params, reader->stream.keys());
     reader->stream.write("data: " + daemon::line(event) + "\n\n");
   }
   forward_soon(reader);

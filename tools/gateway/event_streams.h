@@ -20,7 +20,7 @@ class EventStreams final {
   Result<void> open(const Request& request);
   // Call this a few times a second. It sends pings and gaps, and ends the streams that are over.
   void tick();
-  // Ends all streams, and refuses new ones.
+  // Ends all streams, and each new stream at once.
   void close();
 
   std::size_t size() const;
@@ -28,6 +28,7 @@ class EventStreams final {
 
  private:
   struct Reader;
+  std::function<void()> waker_of(const std::shared_ptr<Reader>& reader);
   void forward_soon(const std::shared_ptr<Reader>& reader);
   void forward(const std::shared_ptr<Reader>& reader);
 

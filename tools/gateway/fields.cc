@@ -74,6 +74,11 @@ std::vector<std::string> Fields::texts(const char* key) {
 std::optional<bool> Fields::flag(const char* key) {
   return read(key, [](const Value& value) -> Result<bool> {
     if (const auto* flag = value.get_if<bool>()) return *flag;
+    if (const auto* text = value.get_if<std::string>()) {
+      const auto word = plain_name(*text);
+      if (word == "true" || word == "1") return true;
+      if (word == "false" || word == "0") return false;
+    }
     return fail(Code::kInvalid, "give true or false");
   });
 }
@@ -103,7 +108,7 @@ std::optional<Millis> Fields::duration(const char* key, Millis longest) {
 
 ParamSet Fields::typed_map(const char* key) {
   const auto to_map = [](const Value& json) -> Result<ParamSet> {
-    auto value = database::from_typed_json(json);
+    auto value = database::from_ordinary_json(json);
     if (!value) return fail(Code::kInvalid, value.error().message);
     if (auto* map = value->get_if<ParamSet>()) return std::move(*map);
     return fail(Code::kInvalid, "give a JSON object");

@@ -60,8 +60,8 @@ class Fields final {
   std::string text(const char* key) { return read(key, to_text).value_or(""); }
   std::string required_text(const char* key);
   std::vector<std::string> texts(const char* key);  // A list, or one string.
+  // These three also accept strings, as a query has them. The bounds are included.
   std::optional<bool> flag(const char* key);
-  // These two also accept strings, as a query has them. The bounds are included.
   std::optional<std::uint64_t> number(const char* key, std::uint64_t low, std::uint64_t high);
   std::optional<Millis> duration(const char* key, Millis longest);
   ParamSet typed_map(const char* key);

@@ -33,22 +33,23 @@ std::vector<Route> Gateway::routes() {
     return {};
   };
   return {
-      {"POST", "/v1/jobs", post_job},
-      {"GET", "/v1/jobs/*", get_job, kHasQuery},
-      {"POST", "/v1/transactions", post_transaction, kBlocks},
-      {"POST", "/v1/workflows", post_workflow},
-      {"GET", "/v1/events", std::bind_front(&EventStreams::open, &events_), kBlocks | kHasQuery},
-      {"POST", "/v1/events", post_event},
-      {"POST", "/v1/requests", post_request},
-      {"POST", "/v1/work", std::bind_front(&WorkerStreams::open, &workers_), kBlocks},
-      {"POST", "/v1/work/reports", std::bind_front(&Deliveries::post_reports, &deliveries_),
-       kDuringShutdown},
+      {"POST", "/v1/jobs", post_job, kAdds},
+      {"GET", "/v1/jobs/*", get_job, kHasQuery | kHasValues},
+      {"POST", "/v1/transactions", post_transaction, kAdds | kBlocks},
+      {"POST", "/v1/workflows", post_workflow, kAdds},
+      {"GET", "/v1/events", std::bind_front(&EventStreams::open, &events_),
+       kBlocks | kHasQuery | kHasValues},
+      {"POST", "/v1/events", post_event, kAdds},
+      {"POST", "/v1/requests", post_request, kHasValues},
+      {"POST", "/v1/work", std::bind_front(&WorkerStreams::open, &workers_),
+       kBlocks | kHasValues | kEndsAtShutdown},
+      {"POST", "/v1/work/reports", std::bind_front(&WorkerStreams::post_reports, &workers_)},
       {"GET", "/v1/work/*/parts", std::bind_front(&Deliveries::get_parts, &deliveries_),
-       kBlocks | kHasQuery | kDuringShutdown},
+       kBlocks | kHasQuery | kHasValues},
       {"GET", "/v1/openapi.json", describe, kPublic},
-      {"GET", "/healthz", health, kPublic | kDuringShutdown},
-      {"GET", "/readyz", readiness, kPublic},
-      {"GET", "/metrics", scrape, kDuringShutdown},
+      {"GET", "/healthz", health, kPublic},
+      {"GET", "/readyz", readiness, kPublic | kEndsAtShutdown},
+      {"GET", "/metrics", scrape},
   };
 }
 
@@ -85,17 +86,14 @@ void Gateway::shut_down(Millis drain) {
   constexpr Millis kTimeToStop{5000};
   router_.begin_shutdown();
   workers_.drain();
-  events_.close();
   wait_for_runs(drain);
   deliveries_.ask_all_to_stop();
   wait_for_runs(kTimeToStop);
   workers_.close();
   // The calls that are still open get an error, which says whether they may have had an effect.
   const auto answered_by = runtime::mono_now() + Millis{2000};
-  for (const auto& token : tokens_.all()) {
-    token->connection()->drain(answered_by);
-    token->connection()->close();
-  }
+  events_.close();
+  for (const auto& token : tokens_.all()) token->close(answered_by);
   server_->stop();
   // A worker that gets no answers must end its runs. Only then may other workers get those jobs.
   is_listening_ = false;

@@ -33,8 +33,8 @@ class Gateway final {
   Cluster cluster_;
   Background background_;
   TokenTable tokens_{cluster_, background_};
-  Deliveries deliveries_{background_, cluster_.log.write};
-  WorkerStreams workers_{deliveries_, background_};
+  Deliveries deliveries_{cluster_.log.write};
+  WorkerStreams workers_{deliveries_, background_, cluster_.log.write};
   EventStreams events_;
   Router router_{routes(), tokens_, background_};
   std::unique_ptr<Server> server_;

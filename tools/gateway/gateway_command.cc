@@ -115,7 +115,7 @@ Result<void> serve_gateway(const Options& options) {
   }
   manager.stopping("Waiting for running jobs");
   log(LogCode::info("gateway.stopping"),
-      "the gateway takes no more work, and waits for running jobs");
+      "the gateway gives its workers no more jobs, and waits for running jobs");
   signals.end_at_the_next([] {});
   served.shut_down(*drain);
   return {};

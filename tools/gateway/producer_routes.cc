@@ -3,67 +3,16 @@
 #include "core/call/job/job_options.h"
 #include "core/call/job/job_value.h"
 #include "headrace/limits/gateway.h"
+#include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
-#include "nodes/daemon/trace_context.h"
 #include "nodes/threads/clock.h"
 #include "tools/cli/json.h"
-#include "tools/gateway/bodies.h"
 #include "tools/gateway/fields.h"
+#include "tools/gateway/origin.h"
 #include "tools/gateway/stream.h"
 
 namespace headrace::gateway {
 namespace {
-
-// What the HTTP headers add to the jobs and events of a request.
-class Origin final {
- public:
-  static Result<Origin> of(const Request& request) {
-    const HttpRequest& http = request.exchange->request();
-    Origin origin;
-    for (const auto& [name, value] : http.headers) {
-      if (name == "traceparent" || name == "tracestate" || name == "baggage") {
-        std::string& list = origin.trace_[name];
-        list.append(list.empty() ? "" : ",").append(value);
-      } else if (name == "idempotency-key") {
-        if (value.empty() || value.size() > limits::kJobKeyBytes || !origin.seed_.empty()) {
-          return fail(Code::kInvalid, "give one header Idempotency-Key with 1 to " +
-                                          std::to_string(limits::kJobKeyBytes) + " bytes");
-        }
-        // The holder of another token cannot predict these IDs, and so cannot take them first.
-        origin.seed_ = hash_of_secret(request.token->entry().hash + http.path + '\n' + value);
-      }
-    }
-    return origin;
-  }
-
-  const Headers& trace() const { return trace_; }
-
-  // Completes a job or a durable event. Later releases must derive the same IDs.
-  template <typename Item>
-  void apply(Item& item) {
-    daemon::continue_trace(trace_, item.headers);
-    const auto position = items_++;
-    if (item.id || seed_.empty()) return;
-    item.id =
-        decltype(item.id)::value_type::from_raw(hash_of_secret(seed_ + std::to_string(position)));
-  }
-
-  Result<PublishOptions> best_effort_options(const DurableEvent& event) const {
-    if (!seed_.empty()) {
-      return fail(Code::kInvalid,
-                  "a best-effort event or a request cannot be deduplicated; leave out the header "
-                  "Idempotency-Key, or publish a durable event");
-    }
-    PublishOptions options{event.headers, event.retain};
-    daemon::continue_trace(trace_, options.headers);
-    return options;
-  }
-
- private:
-  Headers trace_;
-  Bytes seed_;  // Empty without an Idempotency-Key.
-  std::size_t items_ = 0;
-};
 
 // Calls `send` with the request's body and its Origin. `send` returns as CallTarget::try_ask().
 template <typename Read, typename Send>
@@ -84,13 +33,20 @@ Result<void> check_repeat(const Stored& event) {
                   " was not stored, because a different event had the same ID or Idempotency-Key");
 }
 
+tl::unexpected<Error> lost_key_store() {
+  return fail(
+      Code::kUnreachable,
+      "the gateway has lost the store for requests with an Idempotency-Key; repeat the request");
+}
+
 // Returns the callback for a call. It holds the token, so that a reload does not cut the call off.
 template <typename Format>
 auto answering(const Request& request, Format format) {
-  return [exchange = request.exchange, token = request.token,
+  return [exchange = request.exchange, token = request.token, client = request.client,
           format = std::move(format)](const auto& outcome) {
     auto good = outcome.and_then([](const auto& value) { return check_repeat(value); });
-    if (!good && good.error().code == Code::kClosed) good = shutting_down();
+    if (!good && good.error().code == Code::kClosed)
+      good = client && client != token->client() ? lost_key_store() : shutting_down();
     if (!good) return exchange->respond(cli::error_response(good.error()));
     answer(*exchange, format(*outcome));
   };
@@ -103,48 +59,55 @@ std::stop_token stop_at_close(const Request& request) {
   return source.get_token();
 }
 
-Json added_json(const JobId& id, bool existed) {
-  Json json;
-  json["id"] = id.hex();
-  json["existed"] = existed;
+Json marked(Json json, bool is_repeat) {
+  if (is_repeat) json["repeated"] = true;
   return json;
 }
 
-Json handle_json(const JobHandle& job) { return added_json(job.id(), job.existed()); }
+Json added_json(const JobId& id, bool existed, bool is_repeat) {
+  return marked({{"id", id.hex()}, {"existed", existed}}, is_repeat);
+}
 
 Json stored_json(const Stored& event) {
-  return {
-      {"id", event.id.hex()}, {"destinations", event.destinations}, {"existed", event.repeated}};
+  return marked(
+      {{"id", event.id.hex()}, {"destinations", event.destinations}, {"existed", event.repeated}},
+      event.repeated && !event.differs);
 }
 
 Json published_json(const Published& event) {
   return {{"id", event.id.hex()}, {"destinations", event.destinations}, {"dropped", event.dropped}};
 }
 
-Json reply_json(const Reply& reply) {
-  return {{"params", to_typed_json(reply.params)},
+Json reply_json(Keys keys, const Reply& reply) {
+  return {{"params", to_typed_json(reply.params, keys)},
           daemon::payload_member(reply.payload),
           {"node", reply.node.hex()}};
 }
 
-Json job_json(const JobInfo& job) {
+Json job_json(Keys keys, const JobInfo& job) {
   Json json;
   for (const auto& [name, value] : to_value(job)) {
     const bool is_from_user = name == "params" || name == "result" || name == "kept";
-    json[name] = is_from_user ? to_typed_json(value) : cli::to_json(value);
+    json[name] = is_from_user ? to_typed_json(value, keys) : cli::to_json(value);
   }
   return json;
 }
 
 Json committed_json(const Committed& committed, const std::vector<JobId>& sent) {
   Json jobs = Json::array(), events = Json::array();
-  for (std::size_t i = 0; i < std::min(sent.size(), committed.jobs.size()); ++i)
-    jobs.push_back(added_json(committed.jobs[i], committed.jobs[i] != sent[i]));
+  for (std::size_t i = 0; i < std::min(sent.size(), committed.jobs.size()); ++i) {
+    jobs.push_back(added_json(committed.jobs[i], committed.jobs[i] != sent[i],
+                              std::ranges::binary_search(committed.repeated_jobs, i)));
+  }
   for (const Stored& event : committed.events) {
     events.push_back(stored_json(event));
     if (event.differs) events.back()["differs"] = true;
   }
-  return {{"jobs", std::move(jobs)}, {"events", std::move(events)}};
+  const auto is_repeat = [](const Json& item) { return item.contains("repeated"); };
+  const bool is_all_known = (!jobs.empty() || !events.empty()) &&
+                            std::ranges::all_of(jobs, is_repeat) &&
+                            std::ranges::all_of(events, is_repeat);
+  return marked({{"jobs", std::move(jobs)}, {"events", std::move(events)}}, is_all_known);
 }
 
 // A transaction that is too large will never fit, so the status must not advise another try.
@@ -156,22 +119,30 @@ tl::unexpected<Error> refused_item(const char* key, std::size_t index, Error why
 }  // namespace
 
 Result<void> post_job(const Request& request) {
-  return send_body(request, read_job_body, [&](JobSpec& job, Origin& origin) {
-    origin.apply(job);
-    return control::try_add(request.token->connection(), std::move(job),
-                            runtime::transfer_deadline(), answering(request, handle_json));
+  return send_body(request, read_job_body, [&](JobSpec& spec, Origin& origin) -> Result<bool> {
+    const Bytes digest = origin.apply(spec);
+    auto job = to_new_job(std::move(spec));
+    if (!job) return fail(job.error());
+    if (!digest.empty()) job->extras.edit().request_digest = digest;
+    const auto format = [](const Answer& answer) {
+      const auto& added = std::get<Added>(answer);
+      return added_json(added.ids.front(), added.existed(0), added.is_repeat(0));
+    };
+    return client::connection_of(*request.client)
+        ->try_ask(control::add_of_one(std::move(*job)), runtime::transfer_deadline(),
+                  answering(request, format));
   });
 }
 
 Result<void> post_transaction(const Request& request) {
   return send_body(request, read_transaction_body,
                    [&](Additions& all, Origin& origin) -> Result<bool> {
-                     auto transaction = request.token->client().transaction();
+                     auto transaction = request.client->transaction();
                      if (!transaction) return fail(transaction.error());
                      std::vector<JobId> ids;
                      for (JobSpec& job : all.jobs) {
-                       origin.apply(job);
-                       const auto id = transaction->add(std::move(job));
+                       const Bytes digest = origin.apply(job);
+                       const auto id = control::add_to(*transaction, std::move(job), digest);
                        if (!id) return refused_item("jobs", ids.size(), id.error());
                        ids.push_back(*id);
                      }
@@ -190,12 +161,21 @@ Result<void> post_transaction(const Request& request) {
 }
 
 Result<void> post_workflow(const Request& request) {
-  return send_body(request, read_workflow_body, [&](Workflow& workflow, Origin& origin) {
-    origin.apply(workflow.job);
-    continue_trace(origin.trace(), workflow);
-    return control::try_add_workflow(request.token->connection(), std::move(workflow),
-                                     runtime::transfer_deadline(), answering(request, handle_json));
-  });
+  return send_body(
+      request, read_workflow_body, [&](Workflow& tree, Origin& origin) -> Result<bool> {
+        const Bytes digest = origin.apply(tree);
+        auto made = control::to_call(std::move(tree), digest);
+        if (!made) return fail(made.error());
+        const auto done = [root = made->root, respond = answering(request, std::identity())](
+                              const Result<Answer>& answer) {
+          respond(control::to_root_handle(nullptr, answer, root).map([&](const JobHandle& job) {
+            const bool is_repeat = !std::get<Committed>(*answer).repeated_jobs.empty();
+            return added_json(job.id(), job.existed(), is_repeat);
+          }));
+        };
+        return client::connection_of(*request.client)
+            ->try_ask(std::move(made->call), runtime::transfer_deadline(), done);
+      });
 }
 
 Result<void> get_job(const Request& request) {
@@ -205,16 +185,17 @@ Result<void> get_job(const Request& request) {
   const auto wait = query.finish(query.duration("wait", limits::kGatewayWait).value_or(Millis{0}));
   if (!wait) return fail(wait.error());
   CallTarget& target = *request.token->connection();
+  const auto format = std::bind_front(job_json, request.keys);
   if (*wait == Millis{0})
     return control::or_full(
-        control::try_get(target, *id, runtime::transfer_deadline(), answering(request, job_json)));
-  return target.wait_async(*id, limits::kResultBytes, answering(request, job_json),
+        control::try_get(target, *id, runtime::transfer_deadline(), answering(request, format)));
+  return target.wait_async(*id, limits::kResultBytes, answering(request, format),
                            runtime::mono_now() + *wait, stop_at_close(request));
 }
 
 Result<void> post_event(const Request& request) {
   return send_body(request, read_event_body, [&](EventBody& body, Origin& origin) -> Result<bool> {
-    client::Connection& target = *request.token->connection();
+    client::Connection& target = *client::connection_of(*request.client);
     DurableEvent& event = body.event;
     if (body.is_durable) {
       origin.apply(event);
@@ -235,7 +216,8 @@ Result<void> post_request(const Request& request) {
     return origin.best_effort_options(event).and_then([&](const PublishOptions& options) {
       return control::try_request(*request.token->connection(),
                                   {event.topic, event.params, event.payload, body.timeout, options},
-                                  answering(request, reply_json), stop_at_close(request));
+                                  answering(request, std::bind_front(reply_json, request.keys)),
+                                  stop_at_close(request));
     });
   });
 }

@@ -11,6 +11,7 @@
 namespace headrace::gateway {
 
 using daemon::Json;
+using value_json::Keys;
 using value_json::to_typed_json;
 
 // An idle stream gets a line this often, so that proxies keep it open and clients notice its loss.
@@ -22,6 +23,8 @@ struct Request {
   std::string name{};  // The part of the path that names a job or a delivery.
   ParamSet query{};
   std::string body{};
+  Keys keys = Keys::kEscaped;
+  ClientPtr client{};  // Only for a route that adds. It leads to the store that the request needs.
 };
 
 inline void answer(Exchange& exchange, const Json& json) {

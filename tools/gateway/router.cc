@@ -1,6 +1,7 @@
 #include "tools/gateway/router.h"
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "tools/gateway/stream.h"
 
 namespace headrace::gateway {
@@ -71,15 +72,23 @@ HttpResponse Router::missing_route(const HttpRequest& http) const {
 }
 
 Result<void> Router::admit(const Route& route, Request& request) const {
-  if (is_shutting_down_ && !route.has(Route::kDuringShutdown)) return shutting_down();
+  if (is_shutting_down_ && route.has(Route::kEndsAtShutdown)) return shutting_down();
   // Some routes would not ask the node, which has refused the credential.
   if (request.token && request.token->is_refused()) {
     if (auto probe = request.token->last_probe(); !probe) return probe;
   }
   for (const auto& [name, value] : request.exchange->request().query) {
-    if (!route.has(Route::kHasQuery))
-      return fail(Code::kInvalid,
-                  "unknown parameter " + shown(name) + "; this route takes no query");
+    if (route.has(Route::kHasValues) && plain_name(name) == "keys") {
+      const auto form = plain_name(value);
+      if (form != "plain" && form != "escaped")
+        return fail(Code::kInvalid, "the parameter 'keys': give plain or escaped");
+      request.keys = form == "plain" ? Keys::kPlain : Keys::kEscaped;
+      continue;
+    }
+    if (!route.has(Route::kHasQuery)) {
+      return fail(Code::kInvalid, "unknown parameter " + shown(name) + "; this route takes " +
+                                      (route.has(Route::kHasValues) ? "only keys" : "no query"));
+    }
     if (request.query.contains(name))
       return fail(Code::kInvalid, "the parameter " + shown(name) + " takes only one value");
     request.query.set(name, value);
@@ -89,11 +98,21 @@ Result<void> Router::admit(const Route& route, Request& request) const {
 
 void Router::run(const Route& route, Request request) {
   const auto bytes = request.body.size();
-  if (!route.has(Route::kBlocks) && bytes <= limits::kGatewaySmallBodyBytes)
-    return RequestTasks::run_here(*request.exchange, [&] { return route.handler(request); });
   const auto exchange = request.exchange;
-  tasks_.start(exchange, bytes,
-               [&route, request = std::move(request)] { return route.handler(request); });
+  if (route.has(Route::kAdds)) {
+    const bool has_key = exchange->request().headers.contains("idempotency-key");
+    request.client = has_key ? request.token->key_owner().known_client() : request.token->client();
+  }
+  const bool seeks_owner = route.has(Route::kAdds) && !request.client;
+  if (!route.has(Route::kBlocks) && !seeks_owner && bytes <= limits::kGatewaySmallBodyBytes)
+    return RequestTasks::run_here(*exchange, [&] { return route.handler(request); });
+  tasks_.start(exchange, bytes, [&route, seeks_owner, request = std::move(request)]() mutable {
+    if (!seeks_owner) return route.handler(request);
+    return request.token->key_owner().find_client().and_then([&](ClientPtr client) {
+      request.client = std::move(client);
+      return route.handler(request);
+    });
+  });
 }
 
 }  // namespace headrace::gateway

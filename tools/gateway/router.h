@@ -13,8 +13,11 @@ struct Route {
   enum Trait : unsigned {
     kPublic = 1U << 0U,          // Needs no token.
     kBlocks = 1U << 1U,          // Must not run on the server's thread.
-    kDuringShutdown = 1U << 2U,  // Is served until the port closes.
+    kEndsAtShutdown = 1U << 2U,  // Other routes are served until the port closes.
     kHasQuery = 1U << 3U,
+    kHasValues =
+        1U << 4U,      // The answer has users' values, so the route takes the parameter `keys`.
+    kAdds = 1U << 5U,  // Takes an Idempotency-Key, and gets Request::client.
   };
 
   std::string_view method{};

@@ -37,6 +37,9 @@ class Exchange {
   virtual std::uint64_t write(std::string_view text) = 0;
   // How much of the written text the kernel has taken. The count also grows within a long text.
   virtual std::uint64_t sent_bytes() const = 0;
+  // Calls `sent` once when sent_bytes() has reached `bytes`, in place of any earlier such callback.
+  // Returns false instead if that is the case already.
+  virtual bool when_sent(std::uint64_t bytes, std::function<void()> sent) = 0;
   // Ends the stream. If text is still unsent, the connection is reset and that text is discarded.
   virtual void end_stream() = 0;
 

@@ -12,9 +12,11 @@ namespace headrace::gateway {
 
 class Stream final {
  public:
-  explicit Stream(const Request& request) : exchange_(request.exchange), token_(request.token) {}
+  explicit Stream(const Request& request)
+      : exchange_(request.exchange), token_(request.token), keys_(request.keys) {}
 
   const Token& token() const { return *token_; }
+  Keys keys() const { return keys_; }
   bool is_open() const { return is_open_; }
   std::uint64_t sent_bytes() const { return exchange_->sent_bytes(); }
   std::uint64_t unsent_bytes() const {
@@ -29,6 +31,12 @@ class Stream final {
     return written_ = exchange_->write(text);
   }
 
+  // Returns false if fewer than `most` bytes are unsent. Otherwise calls `has_room` when they are.
+  bool await_room(std::uint64_t most, std::function<void()> has_room) {
+    const std::lock_guard lock(mutex_);
+    return written_ >= most && exchange_->when_sent(written_ - most + 1, std::move(has_room));
+  }
+
   void ping_if_idle(std::string_view text) {
     if (runtime::mono_now() - written_at_.load() >= kPingEvery && unsent_bytes() == 0) write(text);
   }
@@ -40,6 +48,7 @@ class Stream final {
  private:
   const ExchangePtr exchange_;
   const TokenPtr token_;
+  const Keys keys_;
   std::atomic<bool> is_open_{true};
   std::atomic<MonoTime> written_at_{};
   mutable std::mutex mutex_;

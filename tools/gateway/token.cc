@@ -19,20 +19,30 @@ tl::unexpected<Error> needs_worker_credential(const std::string& why) {
 
 }  // namespace
 
-Result<std::unique_ptr<Token>> Token::open(TokenEntry entry, Cluster& cluster) {
+Result<std::unique_ptr<Token>> Token::open(TokenEntry entry, Cluster& cluster,
+                                           Background& background) {
   ClientOptions link = cluster.link;
   link.credential = entry.credential;
   auto client = client::connect_on_demand(link, false);
   if (!client) return fail(client.error());
-  return std::unique_ptr<Token>(new Token(std::move(entry), cluster, std::move(*client)));
+  return std::unique_ptr<Token>(
+      new Token(std::move(entry), cluster, link, std::move(*client), background));
 }
 
+Token::Token(TokenEntry entry, Cluster& cluster, const ClientOptions& link, Client client,
+             Background& background)
+    : entry_(std::move(entry)),
+      cluster_(cluster),
+      client_(background.share(std::make_unique<Client>(std::move(client)))),
+      key_owner_(link, client_, background, cluster.log.write) {}
+
 Token::~Token() {
+  connection()->close();  // The callback of a probe uses the members.
   if (leaf_) --cluster_.leaves;
 }
 
 const std::shared_ptr<client::Connection>& Token::connection() const {
-  return client::connection_of(client_);
+  return client::connection_of(*client_);
 }
 
 Result<Node*> Token::leaf() {
@@ -78,10 +88,17 @@ Result<Node> Token::open_leaf() {
         node.tags.clear();
       });
   if (!options) return fail(options.error());
-  return runtime::open_node(std::move(*options), {.log = cluster_.log, .awaits_late_runs = true});
+  return runtime::open_node(std::move(*options), {.log = cluster_.log});
+}
+
+void Token::close(MonoTime answered_by) {
+  key_owner_.close(answered_by);
+  connection()->drain(answered_by);
+  connection()->close();
 }
 
 void Token::probe() {
+  key_owner_.probe();
   if (is_probing_.exchange(true)) return;
   const auto finish = [this](Result<void> answer) {
     record_probe(std::move(answer));
@@ -89,7 +106,10 @@ void Token::probe() {
   };
   const auto begun = connection()->try_ask(
       call::Hello{}, runtime::fixed_deadline(cluster_.link.timeout),
-      [finish](const Result<Answer>& answer) { finish(answer.map([](const Answer&) {})); });
+      [this, finish](const Result<Answer>& answer) {
+        finish(
+            answer.map([this](const Answer& one) { key_owner_.observe(std::get<Greeting>(one)); }));
+      });
   if (!begun || !*begun) finish(control::or_full(begun));
 }
 

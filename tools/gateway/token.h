@@ -7,9 +7,7 @@
 #include <mutex>
 #include <optional>
 
-#include "core/base/log.h"
-#include "headrace/client.h"
-#include "nodes/client/connection.h"
+#include "tools/gateway/key_owner.h"
 #include "tools/gateway/token_file.h"
 
 namespace headrace::gateway {
@@ -24,11 +22,13 @@ struct Cluster {
 class Token final {
  public:
   // Does not wait for a node.
-  static Result<std::unique_ptr<Token>> open(TokenEntry entry, Cluster& cluster);
+  static Result<std::unique_ptr<Token>> open(TokenEntry entry, Cluster& cluster,
+                                             Background& background);
   ~Token();
 
   const TokenEntry& entry() const { return entry_; }
-  Client& client() { return client_; }
+  const ClientPtr& client() const { return client_; }
+  KeyOwner& key_owner() { return key_owner_; }
   const std::shared_ptr<client::Connection>& connection() const;
   // Opens the leaf at the first call, and blocks until a store has admitted the leaf.
   Result<Node*> leaf();
@@ -36,14 +36,16 @@ class Token final {
   // Asks the node whether it answers this token, unless that question is still open.
   void probe();
   Result<void> last_probe() const;
+  // Waits until `answered_by` for the open calls, and then ends them.
+  void close(MonoTime answered_by);
   void retire() { is_retired_ = true; }
   // False once the token has left the file, and while the node refuses its credential.
   bool may_stream() const { return !is_retired_ && !is_refused_; }
   bool is_refused() const { return is_refused_; }
 
  private:
-  Token(TokenEntry entry, Cluster& cluster, Client client)
-      : entry_(std::move(entry)), cluster_(cluster), client_(std::move(client)) {}
+  Token(TokenEntry entry, Cluster& cluster, const ClientOptions& link, Client client,
+        Background& background);
   Result<Node> open_leaf();
   void record_probe(Result<void> answer);
 
@@ -59,7 +61,8 @@ class Token final {
   Result<Node> leaf_ = fail(Code::kClosed, "");
   MonoTime leaf_tried_at_{};
 
-  Client client_;  // The last member, because its callbacks use the others.
+  const ClientPtr client_;
+  KeyOwner key_owner_;
 };
 using TokenPtr = std::shared_ptr<Token>;
 

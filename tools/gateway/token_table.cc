@@ -11,7 +11,7 @@ Result<void> TokenTable::load(const std::vector<TokenEntry>& entries) {
   for (const TokenEntry& entry : entries) {
     TokenPtr token = with_hash(entry.hash);
     if (!token || token->entry() != entry) {
-      auto opened = Token::open(entry, cluster_);
+      auto opened = Token::open(entry, cluster_, background_);
       if (!opened) return fail("token " + shown(entry.name) + ": ", opened.error());
       token = background_.share(std::move(*opened));
       token->probe();

@@ -1,10 +1,13 @@
-// Worker: the stream of one HTTP worker, and the consumer that feeds it. Destroying a consumer
+// Worker: the stream of one HTTP worker, and the consumers that feed it. Destroying a consumer
 // would requeue its running jobs, so each Delivery keeps its Worker alive.
+//
+// A run that the stream has taken over belongs to another stream's consumer, but uses a slot here.
+// A consumer has a fixed number of slots, so the slots of such runs get further consumers later.
 // Any thread. Use Background::share().
 #pragma once
 
 #include <functional>
-#include <optional>
+#include <vector>
 
 #include "tools/gateway/bodies.h"
 #include "tools/gateway/stream.h"
@@ -14,13 +17,27 @@ namespace headrace::gateway {
 class Worker final : public std::enable_shared_from_this<Worker> {
  public:
   using Handler = std::function<JobOutcome(RunningJob&, const std::shared_ptr<Worker>&)>;
+  // A run that the stream takes over. The run has ended when the pointer has expired.
+  struct InheritedRun {
+    std::string delivery;
+    std::weak_ptr<const void> run;
+  };
 
-  explicit Worker(const Request& request) : stream_(request) {}
+  Worker(const Request& request, Node& leaf, WorkBody work, Handler handler);
 
   // Starts the consumer and the response. The other functions need this call to have succeeded.
-  Result<void> start(Exchange& exchange, Node& leaf, const WorkBody& work, Handler handler);
+  Result<void> start(Exchange& exchange, std::vector<InheritedRun> inherited);
   Stream& stream() { return stream_; }
   const Token& token() const { return stream_.token(); }
+  const std::string& name() const { return name_; }
+  bool knows_soft_limits() const { return work_.knows_soft_limits; }
+  std::string description() const;  // For the log.
+
+  void renew() { heard_at_ = runtime::mono_now(); }
+  // Whether the worker has promised heartbeats, and they have stopped.
+  bool is_silent() const;
+  // Uses the slots of the inherited runs that have ended.
+  Result<void> fill_slots();
 
   // Each of these requeues the prefetched jobs, and takes no further job.
   void stop_taking_jobs();
@@ -29,11 +46,19 @@ class Worker final : public std::enable_shared_from_this<Worker> {
 
  private:
   bool takes_jobs();
+  Result<void> add_consumer();
 
   Stream stream_;
+  Node& leaf_;  // The stream keeps the token, which owns the leaf.
+  const WorkBody work_;
+  const Handler handler_;
+  const std::string name_;
+  std::atomic<MonoTime> heard_at_{runtime::mono_now()};
   std::mutex mutex_;
   bool takes_jobs_ = true;
-  std::optional<Consumer> consumer_;
+  std::vector<InheritedRun> inherited_;
+  std::size_t consumers_slots_ = 0;
+  std::vector<Consumer> consumers_;
 };
 
 }  // namespace headrace::gateway

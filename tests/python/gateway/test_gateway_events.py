@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 import headrace
 import pytest
 from gateways import Gateway, add_token
-from processes import DEADLINE, Daemon, reserved_endpoint
+from processes import DEADLINE, Daemon, reserved_endpoint, run
 from waiting import wait_for
 
 
@@ -76,6 +76,48 @@ def test_an_event_can_be_retained(shop, client):
     shop.call("/v1/events", {"topic": "door", "payload": "open", "retain": True})
     with client.subscribe("door", latest=True) as events:
         assert events.next(DEADLINE).payload == b"open"
+    with subscribe(shop, "door", latest="true") as stream:
+        assert receive(stream)[1]["payload"] == "open"
+
+
+def test_no_library_splits_a_line_of_either_stream(shop):
+    text = "Müller" + "".join(c for c in map(chr, range(0x2100)) if len(f"a{c}b".splitlines()) > 1)
+    with subscribe(shop, "lines") as events, shop.work("lines") as work:
+        shop.call("/v1/events", {"topic": "lines", "params": {text: text}, "payload": text})
+        shop.add("lines", params={text: text}, payload=text)
+        for stream in events, work:
+            assert stream.response.headers.get_content_charset() == "utf-8"
+            (line,) = next(one for one in iter(stream.line, "") if "params" in one).splitlines()
+            data = json.loads(line.removeprefix("data:"))
+            assert (data["params"], data["payload"]) == ({text: text}, text)
+        shop.report(data, outcome="succeeded")
+
+
+@pytest.mark.ci
+def test_events_wait_for_a_reader_that_is_busy_with_a_large_event(shop, client):
+    with subscribe(shop, "camera") as stream:
+        for n in range(8):
+            client.publish("camera", {"n": n}, b"" if n % 2 else b"\xff" * 2**21)
+        assert [receive(stream)[1].get("params") for _ in range(8)] == [{"n": n} for n in range(8)]
+
+
+def test_a_job_action_brings_durable_events_to_a_worker(shop, store):
+    run(
+        "register",
+        "add",
+        "order.paid",
+        "job",
+        "to=shop.ship",
+        "durable=ship",
+        "--node",
+        store.endpoint,
+    )
+    event = {"topic": "order.paid", "params": {"order": 17}, "payload": "text"}
+    shop.call("/v1/events", event | {"durable": True, "require": 1})
+    with shop.work("shop.ship") as stream:
+        line = stream.next()
+        shop.report(line, outcome="succeeded")
+    assert (line["params"], line["payload"]) == ({"order": 17}, "text")
 
 
 @pytest.mark.ci
@@ -93,7 +135,7 @@ def test_an_event_may_be_larger_than_the_limit_for_slow_readers(shop, client):
 
 @pytest.mark.ci
 def test_a_stalled_reader_delays_no_other_reader_and_learns_its_gaps(shop, client):
-    count = 100  # 12.5 MiB, which exceeds the buffers of the gateway and of the kernel.
+    count = 250  # 31 MiB, which exceeds the buffers of the gateway and of the kernel.
     with subscribe(shop, "flood") as stalled, subscribe(shop, "flood") as reader:
         for n in range(count):
             client.publish("flood", {"n": n}, b"x" * 2**17)

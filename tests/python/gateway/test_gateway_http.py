@@ -6,6 +6,7 @@ import re
 import socket
 import ssl
 from contextlib import ExitStack
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
@@ -119,7 +120,6 @@ INVALID = {
     "length and chunks": (["Content-Length: 5", CHUNKED], b"0\r\n\r\n", "HTTP/1.1"),
     "negative length": (["Content-Length: -1"], b"", "HTTP/1.1"),
     "compressed": (["Transfer-Encoding: gzip, chunked"], b"0\r\n\r\n", "unclear"),
-    "long head": (["A: " + "a" * 16384], b"", "16384"),
     "no chunk size": ([CHUNKED], b"xyz\r\n{}\r\n", "chunks"),
     "long chunk line": ([CHUNKED], b"1;" + b"a" * 16384, "chunks"),
     "cut body": (["Content-Length: 99"], JOB, "incomplete"),
@@ -133,6 +133,43 @@ def test_an_invalid_request_gets_a_json_error_and_ends_the_connection(shop, case
         link.send(link.request("POST /v1/jobs", *headers) + body)
         link.socket.shutdown(socket.SHUT_WR)
         assert link.status() == 400 and words in link.error() and link.has_ended()
+
+
+@pytest.mark.parametrize(
+    ("status", "request_"),
+    [(414, ["GET /" + "a" * 16384]), (431, ["GET /healthz", "A: " + "a" * 16384])],
+)
+def test_an_oversized_head_has_a_status_of_its_own(shop, status, request_):
+    with Link(shop) as link:
+        assert link.ask(*request_) == status and "16384" in link.error() and link.has_ended()
+
+
+EMPTY = b"{}," * 975_000 + b"{}"
+
+
+@pytest.mark.ci
+def test_a_body_with_too_many_values_takes_little_memory(store, tmp_path):
+    flat, nested = b",".join([EMPTY] * 4), b",".join([b"[%b]" % EMPTY] * 4)
+    bodies = [
+        ("jobs", b'{"topic": "a", "params": {"a": [%b]}}' % flat),
+        ("events", b'{"topic": "a", "params": {"a": [%b]}}' % nested),
+        ("transactions", b'{"jobs": [%b]}' % flat),
+        ("transactions", b'{"events": [{"topic": "a", "Params": {"a": [%b]}}]}' % nested),
+        ("workflows", b"[%b]" % flat),
+        ("work/reports", b'{"reports": [{"delivery": "a", "keep": {"a": [%b]}}]}' % nested),
+    ]
+    secret = add_token(tmp_path / "tokens", "shop")
+    with Gateway(tmp_path / "tokens", store.endpoint) as gateway:
+
+        def peak():
+            return int(re.search(r"VmHWM:\s*(\d+)", status.read_text())[1]) << 10
+
+        status = Path(f"/proc/{gateway.pid}/status")
+        before = peak()
+        for route, body in bodies:
+            error = gateway.caller(secret).call(f"/v1/{route}", body, status=400)["error"]
+            assert "too large" in error["message"]
+        assert peak() - before < 4 * len(flat)
 
 
 def test_http_11_needs_a_host(shop):

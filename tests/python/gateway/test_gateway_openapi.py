@@ -107,6 +107,17 @@ def test_the_answers_that_random_requests_miss_match_their_schemas(shop, store):
         checked("Job", shop.job(root, wait=30))
         checked("Reply", shop.call("/v1/requests", {"topic": "lines"}))
 
+    shop.add("notice", soft_time_limit=0.05)
+    options = {"label": "a", "heartbeats": True, "soft_time_limit": True, "take_over": []}
+    with shop.work("notice", **options) as stream:
+        checked("WorkerOptions", options | {"topics": ["notice"]})
+        line = stream.next()
+        assert checked("WorkLine", stream.next())["type"] == "soft_time_limit"
+        assert report(line)["soft_time_limit"] and report({"delivery": "f" * 32})["foreign"]
+        batch = checked("ReportBatch", {"reports": [], "stream": "other", "take_jobs": False})
+        assert checked("ReportAnswer", shop.call("/v1/work/reports", batch))["stream_closed"]
+        report(line, outcome="succeeded")
+
     event = {"topic": "data"}
     with shop.open("/v1/events?topic=data") as stream:
         checked("PublishedEvent", shop.call("/v1/events", event))

@@ -6,6 +6,7 @@ import math
 import queue
 import re
 from datetime import datetime, timezone
+from pathlib import Path
 
 import headrace
 import pytest
@@ -43,11 +44,6 @@ def exactly(values):
     return json.dumps(dict(values), sort_keys=True, default=repr)
 
 
-def status_of(caller, *request):
-    with caller.open(*request, status=None) as stream:
-        return stream.response.status
-
-
 @pytest.fixture(scope="module")
 def peer(store, tmp_path_factory):
     with headrace.Node(join=[store.endpoint], data=tmp_path_factory.mktemp("peer")) as node:
@@ -66,7 +62,7 @@ def durable_inbox(peer, shop, topic):
     events = queue.Queue()
     peer.subscribe(topic, events.put, durable=topic)
     probe = {"topic": topic, "durable": True, "require": 1}
-    wait_for(lambda: status_of(shop, "/v1/events", probe) == 200)
+    wait_for(lambda: shop.status("/v1/events", probe) == 200)
     events.get(timeout=DEADLINE)
     return events
 
@@ -162,7 +158,7 @@ def test_a_request_returns_the_reply_or_the_failure(shop, peer):
 
     peer.register("ask", answer)
     request = {"topic": "ask", "params": {"values": IN_JSON}, "payload": "ü", "timeout": "20s"}
-    wait_for(lambda: status_of(shop, "/v1/requests", request) == 200)
+    wait_for(lambda: shop.status("/v1/requests", request) == 200)
     reply = shop.call("/v1/requests", request, headers=TRACE)
     assert reply == {"params": {"echo": IN_JSON} | TRACE, "payload": "ü", "node": peer.id}
     error = shop.call("/v1/requests", request | {"params": {}}, status=500)["error"]
@@ -204,7 +200,10 @@ def test_an_idempotency_key_keeps_a_given_id_and_covers_durable_events(shop, pee
     events = durable_inbox(peer, shop, "once")
     event = {"topic": "once", "durable": True}
     first = shop.call("/v1/events", event, headers=key)
-    assert shop.call("/v1/events", event, headers=key) == first | {"existed": True}
+    assert shop.call("/v1/events", event, headers=key) == first | {
+        "existed": True,
+        "repeated": True,
+    }
     shop.call("/v1/events", event | {"payload": "other"}, headers=key, status=400)
     other = {"events": [event | {"payload": "other", "id": first["id"]}]}
     assert shop.call("/v1/transactions", other)["events"][0]["differs"]
@@ -235,6 +234,8 @@ BAD_JOBS = [
     ({"id": "12"}, "id"),
     ({"params": [1]}, "params"),
     ({"params": {"v": 2**64}}, "64 bits"),
+    ({"params": {"v": {"$a": 1, "$$a": 2}}}, "$$name"),
+    ({"params": {"v": "x" * 2**20}, "payload": "a"}, "1048576"),
     ({"params": {"v": {"$bytes": "?"}}}, "base64"),
     ({"params": {"v": {"$time": "noon"}}}, "time"),
     ({"payload_base64": "?"}, "payload_base64"),
@@ -242,7 +243,7 @@ BAD_JOBS = [
 ]
 
 
-@pytest.mark.parametrize(("keys", "named"), BAD_JOBS, ids=str)
+@pytest.mark.parametrize(("keys", "named"), BAD_JOBS, ids=lambda case: str(case)[:60])
 def test_a_bad_job_is_named_and_nothing_is_stored(shop, client, keys, named):
     bad = GOOD | keys
     for request in [
@@ -300,7 +301,9 @@ def test_a_bad_request_changes_nothing(shop, client, path, body, status):
 def test_a_full_queue_has_status_429(shop, client):
     client.queues["short"].set(topics="short", max_length=1)
     shop.add("short")
-    assert shop.call("/v1/jobs", {"topic": "short"}, status=429)["error"]["code"] == "Full"
+    with shop.open("/v1/jobs", {"topic": "short"}, status=429) as refused:
+        assert json.load(refused.response)["error"]["code"] == "Full"
+        assert refused.response.headers["Retry-After"] == "1"
 
 
 @pytest.mark.ci
@@ -312,10 +315,10 @@ def test_the_gateway_starts_before_its_node_and_outlives_a_restart(tmp_path):
         assert shop.call("/v1/jobs", GOOD, status=503)["error"]["code"] == "Unreachable"
         ids = []
         for _ in range(2):
-            wait_for(lambda: status_of(anybody, "/readyz") == 503)
-            assert status_of(anybody, "/healthz") == 200
+            wait_for(lambda: anybody.status("/readyz") == 503)
+            assert anybody.status("/healthz") == 200
             with Daemon("--data", tmp_path / "store", listen=endpoint):
-                wait_for(lambda: status_of(anybody, "/readyz") == 200)
+                wait_for(lambda: anybody.status("/readyz") == 200)
                 ids.append(shop.add("restart"))
                 with headrace.connect(endpoint) as client:
                     assert [job.id for job in client.jobs.find()] == ids
@@ -346,3 +349,9 @@ def test_the_openapi_document_has_each_option_and_a_type_for_each_field_of_a_job
     for name in "NewJob", "WorkflowJob":
         assert schemas[name]["properties"].keys() >= {"topic", *headrace.JobOptions.__annotations__}
         assert schemas[name]["properties"]["level"]["enum"] == ["disk", "os", "memory"]
+
+
+def test_the_manual_has_the_served_openapi_document(shop):
+    path = Path(__file__).resolve().parents[3] / "docs/reference/openapi.json"
+    remedy = "run: curl -s GATEWAY/v1/openapi.json | python3 -m json.tool --indent 1 > " + path.name
+    assert json.loads(path.read_text()) == shop.call("/v1/openapi.json"), remedy

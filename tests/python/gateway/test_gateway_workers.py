@@ -1,6 +1,5 @@
 """The routes for workers, with the test itself as the worker."""
 
-import base64
 import json
 import time
 
@@ -8,7 +7,7 @@ import headrace
 import pytest
 from consoles import Server
 from gateways import Gateway, add_token
-from processes import DEADLINE, Process, run
+from processes import Process, run
 from waiting import first_that, wait_for
 
 NOTHING = {"stop": [], "unknown": [], "unconfirmed": []}
@@ -99,28 +98,6 @@ def test_a_returned_workflow_gives_its_parent_the_parts_in_pages(shop):
     assert read == list(enumerate(results))
     assert shop.job(job, wait=60)["result"] == "joined"
     shop.call(path, status=404)
-
-
-def test_a_python_tasks_arguments_arrive_as_the_guide_says(store, shop):
-    app = headrace.App("forms", node=store.endpoint)
-
-    @app.task(external=True)
-    def label(fields: dict[str, str], copies: int = 1) -> bytes:
-        raise NotImplementedError
-
-    large = {"a": "x" * (2 << 20)}
-    with app.client, shop.work("forms.label") as stream:
-        job = label.enqueue({"b": "1", "a": "2"})
-        line = stream.next()
-        shop.report(line, outcome="succeeded", result={"$bytes": "/w=="})
-        assert set(line["params"]) == {"fields", "$$corrections"}
-        assert job.result(DEADLINE) == b"\xff"
-        label.enqueue(large)
-        line = stream.next()
-        shop.report(line, outcome="given_up")
-    assert line["params"]["$$parts"] == {"as": "payload"}
-    messagepack = b"\x81\xa6fields\x81\xa1a\xdb\x00\x20\x00\x00" + large["a"].encode()
-    assert base64.b64decode(line["payload_base64"]) == messagepack
 
 
 INVALID_REPORTS = [
@@ -270,9 +247,12 @@ def test_sigterm_lets_a_job_finish_or_stops_it_after_the_drain(store, shop, tmp_
                 assert answer["stop"][0]["reason"] == "closing"
                 worker.report(line, outcome="handed_back")
             else:
-                path = f"/v1/jobs/{jobs[0]}"
-                first_that(lambda got: "state" not in got, lambda: worker.call(path, status=None))
+                wait_for(lambda: worker.report(line) and worker.status("/readyz") == 503)
                 worker.call("/v1/work", {"topics": [topic]}, status=503)
+                assert worker.job(worker.add("draining"))["state"] == "QUEUED"
+                with worker.open("/v1/events?topic=draining") as events:
+                    worker.call("/v1/events", {"topic": "draining"})
+                    assert any(text.startswith("data:") for text in iter(events.line, ""))
                 assert worker.report(line, outcome="succeeded") == NOTHING
                 assert shop.job(jobs.pop(0), wait=60)["state"] == "SUCCEEDED"
             assert all(line["type"] == "stop" for line in iter(stream.next, None))

@@ -72,15 +72,21 @@ class Caller:
         with self.open(path, body, **options) as stream:
             return json.load(stream.response)
 
+    def status(self, path, body=None, **options):
+        with self.open(path, body, status=None, **options) as stream:
+            return stream.response.status
+
     def add(self, topic, **job):
         return self.call("/v1/jobs", {"topic": topic, **job})["id"]
 
     def job(self, job_id, wait=0):
         return self.call(f"/v1/jobs/{job_id}?wait={wait}")
 
-    def work(self, *topics, parallel=1):
-        stream = self.open("/v1/work", {"topics": topics, "parallel": parallel})
-        assert stream.next()["type"] == "hello"
+    def work(self, *topics, parallel=1, query="", **keys):
+        """Returns a worker's stream. Its first line is in the attribute `hello`."""
+        stream = self.open(f"/v1/work{query}", {"topics": topics, "parallel": parallel, **keys})
+        stream.hello = stream.next()
+        assert stream.hello["type"] == "hello"
         return stream
 
     def report(self, line, status=200, **report):

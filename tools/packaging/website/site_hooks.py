@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 from mkdocs.structure.files import File, InclusionLevel
 from mkdocs.utils import get_relative_url
 from site_markdown import GitHubMarkdown
-from site_pages import PICTURES, Site
+from site_pages import UNCHANGED_FILES, Site
 
 ROOT = Path(__file__).resolve().parents[3]
 DOXYGEN = ROOT / "build/doxygen"
@@ -45,9 +45,11 @@ def on_files(files: Any, config: Any) -> None:
         listed = page.source.startswith("docs/")
         inclusion = InclusionLevel.INCLUDED if listed else InclusionLevel.NOT_IN_NAV
         files.append(File.generated(config, page.path, content=page.text, inclusion=inclusion))
-    pictures = {path: ROOT / name for name, path in site.paths.items() if path.endswith(PICTURES)}
+    unchanged = {
+        path: ROOT / name for name, path in site.paths.items() if path.endswith(UNCHANGED_FILES)
+    }
     cpp = {str(file.relative_to(DOXYGEN)): file for file in DOXYGEN.glob("cpp/**/*.*")}
-    for path, file in (ASSETS | pictures | cpp).items():
+    for path, file in (ASSETS | unchanged | cpp).items():
         files.append(File.generated(config, path, abs_src_path=str(file)))
 
 

@@ -19,7 +19,7 @@ SPLITS = {
     "docs/reference/cli.md": r"###? headrace ",
 }
 RENAMED = {"README.md": "index.md", "docs/index.md": "contents.md"}
-PICTURES = (".png", ".svg")
+UNCHANGED_FILES = (".png", ".svg", "/openapi.json")
 
 Navigation = list["str | dict[str, str | Navigation]"]
 
@@ -94,7 +94,7 @@ class Site:
         elif file.suffix == ".md":
             path = RENAMED.get(source, path.replace("/README.md", ".md"))
             self.pages.append(Page(source, path, file.read_text()))
-        elif file.suffix not in PICTURES:
+        elif not source.endswith(UNCHANGED_FILES):
             path += ".md"
             text = f"# `{source}`\n\n`````{file.suffix[1:]}\n{file.read_text().rstrip()}\n`````\n"
             self.pages.append(Page(source, path, text))
