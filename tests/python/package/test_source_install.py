@@ -24,7 +24,7 @@ def test_the_sdist_has_the_sources_and_nothing_else_from_the_checkout(tmp_path):
     checkout = tmp_path / "checkout"
     built = shutil.ignore_patterns("__pycache__", "*.so")
     tools = ["tools/bench", "tools/cli", "tools/console"]
-    for folder in ["bindings", "cmake", "core", "nodes", *tools, "transport"]:
+    for folder in ["bindings/python", "cmake", "core", "nodes", *tools, "transport"]:
         shutil.copytree(ROOT / folder, checkout / folder, ignore=built)
     for file in [
         "CMakeLists.txt",
@@ -38,6 +38,9 @@ def test_the_sdist_has_the_sources_and_nothing_else_from_the_checkout(tmp_path):
     shutil.copy(ROOT / ".gitignore", checkout)
     for stray in [
         "admin.credential",
+        "bindings/go/go.mod",
+        "bindings/java/pom.xml",
+        "bindings/node/package.json",
         "bindings/python/headrace/__pycache__/outbox.pyc",
         "bindings/python/headrace/_headrace.so",
         "build/python/CMakeCache.txt",
