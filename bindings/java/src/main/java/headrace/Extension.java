@@ -1,0 +1,4 @@
+package headrace;
+
+/** A MessagePack extension. */
+public record Extension(byte type, byte[] data) {}
