@@ -25,3 +25,13 @@ file(STRINGS ${PROJECT_SOURCE_DIR}/${header} named REGEX "headrace_${version}\\b
 if(NOT named)
   message(FATAL_ERROR "${header} names another version than ${PROJECT_VERSION}: change it too")
 endif()
+
+# The libraries for the gateway have the same version. The sdist does not contain them.
+foreach(file node/package.json go/doc.go java/pom.xml)
+  if(EXISTS ${PROJECT_SOURCE_DIR}/bindings/${file})
+    file(STRINGS ${PROJECT_SOURCE_DIR}/bindings/${file} named REGEX "[Vv]ersion[\":= >]+${PROJECT_VERSION}[\"<]")
+    if(NOT named)
+      message(FATAL_ERROR "bindings/${file} names another version than ${PROJECT_VERSION}: change it too")
+    endif()
+  endif()
+endforeach()

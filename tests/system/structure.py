@@ -21,6 +21,7 @@ LINES, TEST_LINES = 600, 800
 METHODS, FILES_IN_FOLDER = 90, 50
 FOLDERS_OF_ANY_SIZE = ("tests/fuzz/corpus/", "tests/golden/released/")
 SOURCE_SUFFIXES = {".h", ".cc", ".py", ".pyi", ".sh", ".cmake", ".in", ".toml", ".txt"}
+SOURCE_SUFFIXES |= {".go", ".java", ".mjs", ".ts"}
 PROGRAMS = {"headrace", "headrace-sim"}
 
 PACKAGE = "bindings/python/headrace"
@@ -169,7 +170,8 @@ def files_are_short(root: Root) -> Violations:
         limit = TEST_LINES if folder == "tests" else LINES
         for path in sorted((root / folder).rglob("*")):
             script = path.is_file() and not path.suffix and path.read_bytes().startswith(b"#!")
-            if path.is_file() and (path.suffix in SOURCE_SUFFIXES or script):
+            is_library = folder == "bindings" and path.suffix == ".js"
+            if path.is_file() and (path.suffix in SOURCE_SUFFIXES or script or is_library):
                 lines = len(path.read_text().splitlines())
                 if lines > limit:
                     yield f"{path.relative_to(root)}: {lines} lines, more than {limit}"
@@ -357,6 +359,7 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
     ("files_are_short", {"core/base/a.cc": "int a;\n" * (LINES + 1)}),
     ("files_are_short", {"tests/unit/a_test.cc": "int a;\n" * (TEST_LINES + 1)}),
     ("files_are_short", {"tools/run": "#!/bin/sh\n" * (LINES + 1)}),
+    ("files_are_short", {"bindings/node/a.js": "f();\n" * (LINES + 1)}),
     ("classes_are_small", {"core/job/a.h": FULL_CLASS + "void z(); };"}),
     ("classes_are_small", {"tools/a.cc": "struct B::A {" + "void f() {}" * (METHODS + 1) + "};"}),
     ("classes_are_small", {"bindings/a.py": FULL_PYTHON_CLASS + "  async def z(): ...\n"}),
