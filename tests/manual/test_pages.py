@@ -36,6 +36,9 @@ def test_a_page_does_what_it_shows(page, reader, request):
     text = page.read_text()
     if page.parent in EXAMPLES:
         shutil.copytree(page.parent, reader.folder, ignore=LEFT_BY_RUNS, dirs_exist_ok=True)
+    if page.parent == ROOT / "examples/gateway":  # npm makes the same link, but CI has no npm.
+        (reader.folder / "node/node_modules").mkdir()
+        (reader.folder / "node/node_modules/headrace").symlink_to(ROOT / "bindings/node")
     if "```cpp" in text or list(reader.folder.rglob("*.cc")):
         reader.environment.update(request.getfixturevalue("installed"))
     reader.follow(blocks(text))

@@ -1,3 +1,7 @@
-module example.com/primes
+module primes
 
 go 1.19
+
+require headrace v0.0.0
+
+replace headrace => ../../../bindings/go

@@ -1,4 +1,4 @@
-// Your work goes here. Each job has a thread of its own, which a stop ends at any point.
+// Your work goes here. The function runs in a thread, which ends 1 s after a stop at the latest.
 // A stop does not end the child processes of a job.
 export const topics = ["primes.count"];
 

@@ -2,15 +2,16 @@ package main
 
 import (
 	"context"
-	"encoding/json"
+
+	"headrace"
 )
 
 var topics = []string{"primes.count"}
 
 // Your work goes here. The function must return within 3 s after ctx is cancelled.
-func handle(ctx context.Context, job Job) (any, error) {
+func handle(ctx context.Context, job *headrace.Job) (any, error) {
 	var params struct{ Below int }
-	if err := json.Unmarshal(job.Params, &params); err != nil {
+	if err := headrace.Unpack(job.Params, &params); err != nil {
 		return nil, err
 	}
 	count := 0
