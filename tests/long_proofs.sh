@@ -32,8 +32,15 @@ pytest_all() { # arguments of pytest...
 
 network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
 
+# Installs what the tests of the libraries for Node.js, Go and Java need.
+setup_clients() {
+  setup_groups=clients setup_apt
+  command -v npm >/dev/null || setup_groups=npm setup_apt
+}
+
 subject optimized "The expensive cases and checks that CI leaves out, the site, and the fault tests with a fresh seed"
 prove_optimized() {
+  setup_clients
   build release regular_tests
   run_tests cpu release 'regular|seeded' sanitized
   run_tests waiting release 'regular|seeded' sanitized
@@ -164,7 +171,7 @@ prove_calendar() {
 subject gateway "The HTTP gateway with Node.js, Go, Java, nginx, TLS and generated requests, and 1,200 keyed jobs under faults"
 prove_gateway() {
   setup_groups=gateway setup_apt
-  command -v npm >/dev/null || setup_groups=npm setup_apt
+  setup_clients
   build/venv/bin/python -m pip install --disable-pip-version-check schemathesis
   pytest_all tests/python/gateway
 }

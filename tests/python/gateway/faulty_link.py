@@ -37,6 +37,11 @@ class FaultyLink:
             with one, contextlib.suppress(OSError):
                 one.shutdown(socket.SHUT_RDWR)
 
+    def redirect(self, url):
+        """Ends all connections. New connections go to another gateway."""
+        self._gateway = "127.0.0.1", urlsplit(url).port
+        self.cut([one for one in self._sockets if one is not self._listener])
+
     def _socket(self):
         self._sockets.append(made := socket.socket())
         made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)  # A slow link holds little.
@@ -56,7 +61,7 @@ class FaultyLink:
         with contextlib.suppress(OSError):
             while True:
                 data = source.recv(1 << 14)
-                if data.startswith(b"POST /v1/work "):
+                if data.startswith((b"POST /v1/work ", b"POST /v1/work?")):
                     self.streams.append({source, target})
                 while self.holds_all or (self.holds_streams and {source, target} in self.streams):
                     time.sleep(0.02)

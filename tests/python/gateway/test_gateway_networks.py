@@ -1,4 +1,4 @@
-"""The example workers behind nginx and over TLS."""
+"""The libraries' workers behind nginx and over TLS."""
 
 import json
 import socket
