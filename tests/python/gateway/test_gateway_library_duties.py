@@ -108,6 +108,7 @@ def test_a_worker_logs_a_delivery_of_another_gateway(language, store, crew, link
         (tick,) = crew.runs(job)
         link.redirect(second.url)
         worker.wait_for_log(f"job {job}: the report was dropped, because another gateway")
+        crew.release(job)  # On a slow machine, the job may run again.
         first.caller(secret).report({"delivery": tick.delivery}, outcome="succeeded")
         crew.result(crew.add())
         worker.stop()
