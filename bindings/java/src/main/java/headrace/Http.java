@@ -20,8 +20,9 @@ final class Http {
   private final String url;
   private final String authorization;
   // With HTTP/2 to a proxy, the heartbeats would share a connection with a large upload.
+  // ResponseBody never blocks, so the client needs no pool, which saves several thread switches.
   private final HttpClient client =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(Runnable::run).build();
 
   /**
    * A request with a body is a POST. The request and its response fail after `silence` without any
