@@ -246,7 +246,7 @@ def test_an_add_is_repeated_with_one_key_and_honours_retry_after(language, crew)
 
 @pytest.mark.long
 @languages()
-@pytest.mark.parametrize("parallel", [4, 32])
+@pytest.mark.parametrize("parallel", [1, 32])
 def test_a_worker_runs_20000_empty_jobs(language, parallel, shop, crew):
     """`-s` shows the rate, from the opening of the stream to the end of the last job."""
     batch = {"jobs": [{"topic": crew.topic}] * 1000}
