@@ -31,6 +31,10 @@ struct AddJobs {  // Stores all jobs or none, unless `joined`.
   AddLabel label{};
 
   const Need* needs() const {
+    const auto has_unique_after = [](const NewJob& job) {
+      return job.extras && job.extras->unique_after != UniqueAfter::kAny;
+    };
+    if (std::ranges::any_of(jobs, has_unique_after)) return &kNeedsUniqueAfter;
     return std::ranges::any_of(jobs, &NewJob::needs_stored_stops) ? &kNeedsStopOptions : nullptr;
   }
   template <typename Fields>

@@ -43,24 +43,27 @@ struct WaitingWork {
     kBehindFailures = 18,  // Failing jobs hold the order or the limit that the jobs need.
     kScheduleSkips = 19,   // An earlier job of the schedule does not finish.
     kUnreachable = 20,     // No job gets through to a live worker.
+    // From level 6. Runs hold slots of a consumer after their stop or their deadline.
+    kStoppedRuns = 21,
   };
 
   Cause cause = Cause::kUnfinishedWrite;
   std::string subject{};    // The name of the queue, schedule, destination or table, or the topics.
   Micros age{};             // How long nothing has moved. For kScheduleAhead, the remaining wait.
   std::uint64_t count = 0;  // Jobs, durable events or slots.
-  std::uint64_t total = 0;  // For kEndedRuns, all slots of the consumer.
+  std::uint64_t total = 0;  // For kEndedRuns and kStoppedRuns, all slots of the consumer.
   std::string detail{};     // What else is known about the cause, as a clause.
   std::string topic{};      // For the jobs of a queue.
   JobId job{};              // The job that causes the wait, or zero.
   std::string error{};      // The last error of that job.
   bool loses_jobs = false;  // `age` is the time for which jobs have been dropped or have expired.
+  bool can_kill = false;    // A stop can kill the run of `job`.
 
   void fields(auto& f) {
     f.number(cause).text(subject, kSubjectBytes).span(age).number(count).number(total);
     f.text(detail, kDetailBytes).later_if(!topic.empty(), [&] { f.text(topic, kSubjectBytes); });
     f.later(job, JobId{}).later_if(!error.empty(), [&] { f.text(error, kDetailBytes); });
-    f.later(loses_jobs, false);
+    f.later(loses_jobs, false).later(can_kill, false);
   }
 };
 

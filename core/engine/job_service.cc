@@ -176,7 +176,9 @@ void JobService::raise_alarm(const job::Job& job) {
                   .value_or(ParamSet{});
   news.set("owner_name", node_.config.name);
   const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
-  if (worker != nullptr) {
+  if (!job.extended->worker.empty()) {
+    news.set("worker", display_name(job.extended->host, job.extended->worker));
+  } else if (worker != nullptr) {
     const auto& about = worker->about();
     news.set("worker", display_name(host_of(about.name, about.tags), about.name));
   } else {
@@ -202,7 +204,7 @@ void JobService::publish_alarms() {
 
 // Waiting callers are answered as soon as the outcome has reached the job's durability level.
 void JobService::ended(const job::Job& job) {
-  if (is_failure(job.state) && !passes_failure_on(job)) raise_alarm(job);
+  if (job.has_failed() && !passes_failure_on(job)) raise_alarm(job);
   const bool gave_way = job.state == JobState::kDropped && job.extended->gives_way;
   if (job.extras && parts_.scheduler && !gave_way)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});

@@ -31,6 +31,7 @@ struct Terms {
   std::uint64_t place = 0;  // If not 0, jobs with this number run one at a time (shared_places.h).
   std::uint64_t parts = 0;  // The number of parts whose outcomes the handler can read.
   Bytes headers{};          // From encode_headers().
+  Millis stop_within{};     // The time left until the job's deadline. Implies `start_within`.
 
   // Whether the run begins only when its first report has been answered.
   bool asks() const { return fenced || alone; }
@@ -58,6 +59,7 @@ struct Terms {
         .later(place, std::uint64_t{0})
         .later(parts, std::uint64_t{0});
     f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
+    f.later_if(stop_within != Millis{}, [&] { f.millis(stop_within); });
   }
 };
 

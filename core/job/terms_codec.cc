@@ -3,7 +3,7 @@
 namespace headrace::job {
 namespace {
 
-// The encoded defaults up to the headers. The headers must be the last field that is sent.
+// The encoded defaults up to the headers. A later field changes the length in the first byte.
 BytesView terms_before_headers() {
   // Never freed, because threads may read the bytes while the process exits.
   static const Bytes* const before = [] {

@@ -22,6 +22,9 @@ Result<Filter> Filter::make(JobFilter given, const JobQuery& query) {
   filter.states_ = given.states.empty() ? ~0U : 0U;
   for (const auto state : given.states)
     filter.states_ |= state <= kLastJobState ? bit_of(state) : 0;
+  // These conditions are the form in which JobFilter::failed arrives.
+  filter.takes_missed_deadlines_ =
+      given.retried == false && std::ranges::is_permutation(given.states, kFailedStates);
   if (!given.topic.empty()) filter.topics_ = *TopicPattern::parse(given.topic);
   filter.where_ = *Selector::parse(given.where);
   if (given.tag.starts_with(kWorkflowTag)) {
@@ -50,9 +53,10 @@ bool Filter::takes_standing(const Standing& job, const ViewContext& from) const 
       !takes_worker(given_, query_, job.dispatch ? job.dispatch->consumer : job.consumer,
                     job.extended->worker, job.extended->host))
     return false;
-  return job.number > query_.above && job.number < query_.below &&
-         (states_ & bit_of(state_of(job, from))) != 0 && attempt >= given_.min_attempts &&
-         attempt <= given_.max_attempts;
+  const bool has_state = (states_ & bit_of(state_of(job, from))) != 0 ||
+                         (takes_missed_deadlines_ && job.extended->missed_deadline);
+  return job.number > query_.above && job.number < query_.below && has_state &&
+         attempt >= given_.min_attempts && attempt <= given_.max_attempts;
 }
 
 bool Filter::asks_for_contents() const {

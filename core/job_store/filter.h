@@ -30,6 +30,7 @@ class Filter final {
   JobFilter given_;
   JobQuery query_;
   unsigned states_ = 0;  // One bit for each JobState.
+  bool takes_missed_deadlines_ = false;
   std::optional<TopicPattern> topics_;
   Selector where_;
   std::optional<JobId> workflow_;  // The root that the tag names, if it is the tag of a workflow.

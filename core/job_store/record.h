@@ -104,6 +104,8 @@ struct ExtendedState {
   // Set if the job is stopped together with other jobs of its workflow.
   FactKind stop_cause = FactKind::kNone;
   bool awaits_root = false;  // The job must not start until its root's home has accepted the root.
+  // Its deadline has stopped this plain job or root. Release 0.5 has stored only `stop_cause`.
+  bool missed_deadline = false;
   std::optional<WallTime> unreached_start{};  // `due` of a workflow's job that finished earlier.
 
   bool asks() const { return fenced || alone; }
@@ -132,6 +134,7 @@ struct ExtendedState {
     call::later_priority(f, priority);
     f.later(id_from_tenant, false).later(stop_cause, FactKind::kNone).later(awaits_root, false);
     f.later_if(unreached_start.has_value(), [&] { f.time(unreached_start); });
+    f.later(missed_deadline, false);
   }
 };
 
@@ -183,10 +186,9 @@ struct Standing {
   bool expired(WallTime wall) const {
     return extended && extended->expires.value_or(WallTime::max()) <= wall;
   }
+  bool has_failed() const { return is_failure(state) || extended->missed_deadline; }
   // Whether the job has failed permanently, and nobody has retried or removed it.
-  bool unhandled() const {
-    return is_failure(state) && !extended->retried_as && !extended->removed;
-  }
+  bool unhandled() const { return has_failed() && !extended->retried_as && !extended->removed; }
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
   bool pauses() const { return (attempts > 0 || extended->hand_backs > 0) && !waits(); }
   bool waits() const { return wait && wait->waits; }  // For its parts.

@@ -23,6 +23,10 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
       return "Handlers of jobs that have timed out or were taken back hold " +
              std::to_string(work.count) + " of " + count_of(work.total, "slot") + " for " +
              work.subject + " at " + node + ", for up to " + age;
+    case Cause::kStoppedRuns:
+      return "Handlers of jobs that were stopped or have reached their deadline hold " +
+             std::to_string(work.count) + " of " + count_of(work.total, "slot") + " for " +
+             work.subject + " at " + node + ", for up to " + age;
     case Cause::kNotStarting: return queue;
     case Cause::kHandedBack: return queue + ". Its handlers hand jobs back again and again";
     case Cause::kWorkersStuck:
@@ -66,6 +70,7 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
 std::optional<Part> stalled_part(Cause cause) {
   switch (cause) {
     case Cause::kUnfinishedWrite: return Part::kStore;
+    case Cause::kStoppedRuns:
     case Cause::kEndedRuns: return Part::kConsumer;
     case Cause::kNotStarting:
     case Cause::kHandedBack:

@@ -30,8 +30,8 @@ def load_model() -> Iterator[None]:
     models.clear()
 
 
-# For a week, an enqueue with the same arguments returns the first job, even if it has finished.
-@app.task(queue="gpu", unique="{rate}/{depth}", unique_for="7d")
+# For a week, an enqueue with the same arguments returns the first job, unless that has failed.
+@app.task(queue="gpu", unique="{rate}/{depth}", unique_for="7d", unique_after="success")
 def evaluate(rate: float, depth: int) -> float:
     return models[0].loss(rate, depth)
 

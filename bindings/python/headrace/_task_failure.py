@@ -15,8 +15,8 @@ class TaskFailure:
     """The ID of the failed job."""
     topic: str
     """The topic of the job's task."""
-    state: Literal["GIVEN_UP", "ERROR", "EXPIRED"]
-    """The job's final state."""
+    state: Literal["GIVEN_UP", "ERROR", "EXPIRED", "STOPPED"]
+    """The job's final state. `STOPPED` means that the job has missed its deadline."""
     error: str
     """The error of the last attempt, or another reason that the job has failed."""
     traceback: str

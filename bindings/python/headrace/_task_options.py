@@ -85,7 +85,16 @@ RETRY_KEYWORDS = ("retry_on", *BACKOFF_KEYWORDS)
 TEMPLATE_KEYWORDS = ("key", "unique")
 TASK_KEYWORDS = sorted(TaskOptions.__optional_keys__)
 # These options make sense only for a single task.
-_NO_DEFAULT = ("name", "schedule", "key", "unique", "unique_until", "unique_for", "external")
+_NO_DEFAULT = (
+    "name",
+    "schedule",
+    "key",
+    "unique",
+    "unique_until",
+    "unique_for",
+    "unique_after",
+    "external",
+)
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")

@@ -69,6 +69,8 @@ class _CommonJobOptions(TypedDict, total=False):
     """When the job releases its `unique` key, `"done"` by default."""
     unique_for: Seconds | None
     """Holds the `unique` key for this long after the job is added, instead of `unique_until`."""
+    unique_after: Literal["any", "success"] | None
+    """With `"success"`, a job that ends in another state releases its key before `unique_for`."""
     time_limit: Seconds | None
     """An attempt fails after this long. Its thread is not killed."""
     soft_time_limit: Seconds | None
@@ -128,7 +130,7 @@ class Criteria(TypedDict, total=False):
     max_attempts: int | None
     """The highest `JobInfo.attempt` to match."""
     failed: bool
-    """Matches jobs that are `GIVEN_UP`, `ERROR` or `EXPIRED` and have not been retried."""
+    """Matches unretried jobs that are `GIVEN_UP`, `ERROR` or `EXPIRED`, or missed a deadline."""
     retried: bool | None
     """Whether `Jobs.retry()` has made a copy of the job."""
     worker: str | None

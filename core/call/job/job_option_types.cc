@@ -71,6 +71,14 @@ Result<void> parse_value(const JobOption&, const Value& value, KeyUntil& until) 
   return {};
 }
 
+Result<void> parse_value(const JobOption&, const Value& value, UniqueAfter& after) {
+  const auto word = plain_name(job::OptionValue(value).text());
+  if (word != "any" && word != "success")
+    return fail(Code::kInvalid, "give 'any' or 'success', not " + shown(word));
+  after = word == "success" ? UniqueAfter::kSuccess : UniqueAfter::kAny;
+  return {};
+}
+
 Result<void> parse_value(const JobOption& option, const Value& value, unsigned& number) {
   if (const auto* whole = value.get_if<std::int64_t>();
       whole != nullptr && std::cmp_greater_equal(*whole, option.low) &&
@@ -112,6 +120,7 @@ Value plain_value(const Texts& texts) { return Value::Array(texts.begin(), texts
 Value plain_value(Millis span) { return std::chrono::duration<double>(span).count(); }
 Value plain_value(UniqueUntil until) { return until == UniqueUntil::kDone ? "done" : "started"; }
 Value plain_value(KeyUntil until) { return until == KeyUntil::kDone ? "done" : "returned"; }
+Value plain_value(UniqueAfter after) { return after == UniqueAfter::kSuccess ? "success" : "any"; }
 Value plain_value(unsigned number) { return number; }
 
 Value plain_value(const Headers& headers) {

@@ -20,6 +20,7 @@ Result<void> parse_value(const JobOption& option, const Value& value,
                          std::optional<WallTime>& time);
 Result<void> parse_value(const JobOption& option, const Value& value, UniqueUntil& until);
 Result<void> parse_value(const JobOption& option, const Value& value, KeyUntil& until);
+Result<void> parse_value(const JobOption& option, const Value& value, UniqueAfter& after);
 Result<void> parse_value(const JobOption& option, const Value& value, unsigned& number);
 Result<void> parse_value(const JobOption& option, const Value& value, Headers& headers);
 Value without_plus(Value value);  // Turns the string "+3" into "3".
@@ -30,6 +31,7 @@ Value plain_value(const Texts& texts);
 Value plain_value(Millis span);
 Value plain_value(UniqueUntil until);
 Value plain_value(KeyUntil until);
+Value plain_value(UniqueAfter after);
 Value plain_value(unsigned number);
 Value plain_value(const Headers& headers);
 
@@ -45,6 +47,7 @@ Result<void> check_value(const JobOption& option, Millis span);
 Result<void> check_value(const JobOption& option, unsigned number);
 inline Result<void> check_value(const JobOption&, UniqueUntil) { return {}; }
 inline Result<void> check_value(const JobOption&, KeyUntil) { return {}; }
+inline Result<void> check_value(const JobOption&, UniqueAfter) { return {}; }
 
 // The memory that a value takes outside its own object.
 std::size_t heap_bytes(const Texts& texts);

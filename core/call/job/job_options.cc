@@ -123,7 +123,7 @@ struct OptionRow {
   JobOption option{};
   std::variant<std::monostate, OptionMembers<std::string>, OptionMembers<Texts>,
                OptionMembers<Millis>, OptionMembers<UniqueUntil>, OptionMembers<KeyUntil>,
-               OptionMembers<unsigned>>
+               OptionMembers<UniqueAfter>, OptionMembers<unsigned>>
       members{};
   Result<void> (*read)(const JobOption&, const Value&, JobSpec&) = nullptr;
   Value (*write)(const JobSpec&) = nullptr;
@@ -257,6 +257,11 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .placeholder = "WHEN",
                 .help = "Hold the ordering key until: returned (default) or done."},
      .members = stored_in(&JobSpec::key_until, &JobExtras::key_until)},
+    {.option = {.name = "unique_after",
+                .type = JobOptionType::kChoice,
+                .placeholder = "END",
+                .help = "Ends that keep a timed key: any (default) or success."},
+     .members = stored_in(&JobSpec::unique_after, &JobExtras::unique_after)},
 });
 
 // The first rows have a position in the protocol. This number never changes.

@@ -35,6 +35,7 @@ const char* fault_of(const JobExtras& of, Level level) {
   const bool lasts = of.unique_for != Millis{}, until = of.unique_until != UniqueUntil::kDone;
   if (of.unique.empty() && (lasts || until)) return "unique_for and unique_until need a unique key";
   if (lasts && until) return "give unique_for or unique_until, not both";
+  if (!lasts && of.unique_after != UniqueAfter::kAny) return "unique_after needs unique_for";
   if (of.time_limit != Millis{} && of.soft_time_limit > of.time_limit)
     return "soft_time_limit must not be greater than time_limit";
   return nullptr;
@@ -180,10 +181,9 @@ Result<void> check_filter(const JobFilter& filter) {
   if (filter.failed &&
       (filter.retried == true || !is_failure(filter.state.value_or(JobState::kError)) ||
        !std::ranges::all_of(filter.states, is_failure)))
-    return fail(
-        Code::kInvalid,
-        "`failed` selects jobs that are GIVEN_UP, ERROR or EXPIRED and have not been retried; "
-        "do not combine it with another state or with `retried`");
+    return fail(Code::kInvalid,
+                "`failed` selects jobs that have failed permanently and have not been retried; "
+                "do not combine it with another state or with `retried`");
   if (filter.limit <= limits::kFindLimit) return {};
   return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) +
                                   " is too high: one call returns at most " +

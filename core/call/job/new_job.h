@@ -36,6 +36,7 @@ struct JobExtras {
   std::optional<WallTime> deadline{};
   Millis deadline_in{};
   KeyUntil key_until = KeyUntil::kReturned;
+  UniqueAfter unique_after = UniqueAfter::kAny;
   // No option. The gateway sets this hash, which an add with the same ID must have too, or none.
   Bytes request_digest{};
 
@@ -122,6 +123,7 @@ namespace call {
 
 inline constexpr Need kNeedsStopOptions{
     Feature::kStoredStops, R"(does not support deadline, key_until or on_failure="stop")"};
+inline constexpr Need kNeedsUniqueAfter{Feature::kUniqueAfter, "does not support unique_after"};
 
 // Appends an optional priority to a list of fields, as the priority plus one, or 0 for none.
 void later_priority(auto& f, std::optional<std::uint8_t>& priority) {

@@ -80,6 +80,12 @@ enum class UniqueUntil : std::uint8_t {
 };
 Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done" or "started".
 
+// After which final states a job goes on holding its key for JobSpec::unique_for.
+enum class UniqueAfter : std::uint8_t {
+  kAny = 0,
+  kSuccess = 1,  // Any other end releases the key, so the next add runs the work again.
+};
+
 // How long a job that returns a workflow holds its ordering key (JobSpec::key).
 enum class KeyUntil : std::uint8_t {
   kReturned = 0,  // Until the job's handler has returned.
@@ -108,7 +114,7 @@ struct JobSpec {
   // Deduplication key. While a job with the same topic holds this key, the add returns that job.
   std::string unique{};
   UniqueUntil unique_until = UniqueUntil::kDone;
-  // Instead of `unique_until`: hold the key for this long after the add, whatever the job's state.
+  // Instead of `unique_until`: hold the key for this long after the add. See `unique_after`.
   Millis unique_for{};
   // An attempt that runs longer fails, but its thread is not killed. 0: the queue's setting.
   Millis time_limit{};
@@ -127,6 +133,7 @@ struct JobSpec {
   std::optional<WallTime> deadline{};
   Millis deadline_in{};  // Like `deadline`, but counted from the add. Set only one of them.
   KeyUntil key_until = KeyUntil::kReturned;
+  UniqueAfter unique_after = UniqueAfter::kAny;  // Needs `unique_for`.
 };
 
 // What a handler reported with RunningJob::progress().
@@ -277,7 +284,8 @@ struct JobFilter {
   unsigned min_attempts = 0, max_attempts = kUnlimited;  // Bounds for JobInfo::attempt.
   bool everywhere = false;  // Search all owner nodes of the cluster, not only this node's owner.
   std::string after{};      // JobPage::cursor of the previous page.
-  // The job has failed permanently (see is_failure()) and has not been retried.
+  // The job has failed permanently (see is_failure()) or has missed its deadline, and has not been
+  // retried.
   bool failed = false;
   std::optional<bool> retried{};  // Whether JobControl::retry() has made a copy of the job.
   // The name or ID of the node that runs the job or ran it last. A host's name selects its workers.

@@ -41,6 +41,8 @@ void JobIntake::start_clocks(const Now& now, RunId run, MonoTime began) {
   if (running.refused) return;
   if (terms.fenced && !watched_.contains(run))
     watch(now, run).report_at = running.answered + timers::report_interval(terms.lease);
+  if (terms.stop_within != Millis{})
+    watch(now, run).deadline = running.job->arrived + terms.stop_within;
   if (terms.soft_time_limit != Millis{}) watch(now, run).stop_at = began + terms.soft_time_limit;
   if (terms.time_limit != Millis{}) watch(now, run).fail_at = began + terms.time_limit;
 }

@@ -15,10 +15,17 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
   const auto ended_at = [](const Running& run) {
     return run.refused ? run.refused_at : run.since + run.job->terms->time_limit;
   };
-  std::map<ConsumerNumber, Ended> ended;
+  std::map<ConsumerNumber, Ended> ended, stopped;
   bool works = false;
   for (const auto& [run, running] : running_) {
     works |= !running.refused && !running.late && !failures_.predicts_failure(now - running.since);
+    if (running.ignores_stop()) {
+      Ended& of_consumer = stopped[running.consumer];
+      if (of_consumer.count++ == 0 ||
+          std::pair(running.stopped_at, running.job->id) <
+              std::pair(of_consumer.oldest->stopped_at, of_consumer.oldest->job->id))
+        of_consumer.oldest = &running;
+    }
     const bool has_ended =
         running.refused || (running.late && consumers_.at(running.consumer).config.is_remote);
     if (!has_ended || running.waits) continue;  // A run that waits has lent its slot.
@@ -40,6 +47,16 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
                             .count = std::min(count, slots),
                             .total = slots,
                             .detail = "the first one was job " + oldest->job->id.hex()});
+  }
+  for (const auto& [number, runs] : stopped) {
+    const ConsumerConfig& config = consumers_.at(number).config;
+    report.waits.push_back({.cause = call::WaitingWork::Cause::kStoppedRuns,
+                            .subject = config.topics.text(),
+                            .age = std::chrono::floor<Micros>(now - runs.oldest->stopped_at),
+                            .count = std::min(runs.count, config.parallel),
+                            .total = config.parallel,
+                            .job = runs.oldest->job->id,
+                            .can_kill = can_kill(config)});
   }
 }
 

@@ -13,6 +13,7 @@ namespace {
 
 constexpr Millis kNotesEvery{250};
 constexpr Millis kReportAgain{500};
+constexpr std::chrono::seconds kStopIsIgnoredAfter{10};
 
 }  // namespace
 
@@ -73,6 +74,10 @@ void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
   running.reason = std::max(running.reason, reason);
   if (const auto at = watched_.find(run); at != watched_.end() && at->second.asking)
     return not_started(turn, {run});
+  if (reason == StopReason::kStopped && !running.refused) {
+    running.stopped_at = turn.mono;
+    watch(turn, run).warn_at = turn.mono + kStopIsIgnoredAfter;
+  }
   consumers_.at(running.consumer).withdraws = true;
   turn.act(StopJob{run, running.refused, running.reason, running.kill_at});
 }
@@ -187,6 +192,17 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
 }
 
+void JobIntake::warn_of_ignored_stop(Turn& turn, const Running& running) const {
+  const auto id = running.job->id.hex();
+  turn.note(LogCode::warning("job.stop_ignored"),
+            "job " + id + " at " + running.job->topic + " was stopped or reached its deadline " +
+                format_duration(kStopIsIgnoredAfter) +
+                " ago, but its handler still holds a slot; " +
+                (can_kill(consumers_.at(running.consumer).config)
+                     ? "to kill the handler, run: headrace job stop " + id + " --kill-after 0"
+                     : "if the handler hangs, restart its worker"));
+}
+
 void JobIntake::check_watched(Turn& turn) {
   if (turn.mono < next_watch_) return;
   next_watch_ = kNever;
@@ -198,6 +214,15 @@ void JobIntake::check_watched(Turn& turn) {
       fail_overdue(turn, run);
       continue;
     }
+    if (watched.deadline <= turn.mono) {  // Only a run that has begun has one, so `watched` stays.
+      watched.deadline = kNever;
+      tell_to_stop(turn, run, StopReason::kStopped);
+    }
+    if (watched.warn_at <= turn.mono) {
+      watched.warn_at = kNever;
+      if (running.ignores_stop()) warn_of_ignored_stop(turn, running);
+    }
+    next_watch_ = std::min({next_watch_, watched.deadline, watched.warn_at});
     if (watched.report_at <= turn.mono) report(turn, running, watched);
     auto stop_at = running.stopping ? kNever : watched.stop_at;
     const Terms& terms = *running.job->terms;

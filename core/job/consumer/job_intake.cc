@@ -77,7 +77,7 @@ std::vector<ConsumerAdvert> JobIntake::adverts() const {
     if (consumer.stopped) continue;
     const ConsumerConfig& config = consumer.config;
     for (const auto& pattern : config.topics.patterns()) {
-      adverts.push_back({number, pattern.text(), config.parallel, config.kills_work || supervision_,
+      adverts.push_back({number, pattern.text(), config.parallel, can_kill(config),
                          config.is_remote, config.label});
     }
   }

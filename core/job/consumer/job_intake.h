@@ -232,13 +232,15 @@ class JobIntake final {
     bool asked = false;          // It was not to begin before its owner had answered.
     MonoTime answered{};         // When the latest report that has an answer was sent.
     MonoTime begin_by = kNever;  // The job's, until that time has passed.
-    MonoTime refused_at{};
+    MonoTime refused_at{}, stopped_at = kNever;
     bool has_waited = false;        // for another job
     bool is_reported_late = false;  // to the parent of a supervised process
     bool is_unconfirmed = false;    // See confirm_start().
     MonoTime alone_until{};         // Until then it bars other runs although it waits.
 
     bool bars_lone_runs(MonoTime now) const;
+    // Whether the run holds its slot after a stop, and nothing else will end or report the run.
+    bool ignores_stop() const { return stopped_at != kNever && !refused && !late && !waits && kill_at == kNever; }
   };
   struct Watch {
     bool asking = false;  // has not begun
@@ -247,6 +249,8 @@ class JobIntake final {
     MonoTime stalled_since = kNever;  // See Order::stalled.
     MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
     MonoTime stop_at = kNever, fail_at = kNever;
+    MonoTime deadline = kNever;  // The job's own. The owner may be unable to stop the run then.
+    MonoTime warn_at = kNever;   // About a run that goes on after its stop.
     MonoTime begin_at = kNever;  // it has its answer, and waits for its queue's rate
     Notes notes;
     std::uint64_t serial = 0, noted = 0;  // of these, and of those that the owner has
@@ -300,6 +304,8 @@ class JobIntake final {
   void fail_overdue(Turn& turn, RunId run);
   void report(Turn& turn, const Running& running, Watch& watched) const;
   void check_watched(Turn& turn);
+  void warn_of_ignored_stop(Turn& turn, const Running& running) const;
+  bool can_kill(const ConsumerConfig& config) const { return config.kills_work || supervision_; }
 
   // intake_supervision.cc
   bool loses_place(const Now& now, RunId run) const;

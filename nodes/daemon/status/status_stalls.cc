@@ -86,6 +86,16 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
       return trouble("store.stalled", true, node,
                      {{"To look for disk errors, on that host", "journalctl -k -p warning"}});
     case Part::kConsumer:
+      if (work.can_kill) {
+        return trouble(
+            "worker.stuck", work.count >= work.total, node,
+            {{"To kill that handler", command("job stop " + work.job.hex() + " --kill-after 0")}});
+      }
+      if (work.cause == StallCause::kStoppedRuns) {
+        return trouble("worker.stuck", work.count >= work.total, node,
+                       {{"Its worker cannot kill the handler. To find that worker for a restart",
+                         show_job.command}});
+      }
       return trouble("worker.stuck", work.count >= work.total, node,
                      {{"To find processes that wait for a disk or a mount (state D), on that host",
                        "ps -eo state,pid,wchan,args"}});

@@ -38,6 +38,7 @@ FORMS_OF_OPTION = {
     "max_attempts": [(3, [3, "3.0", "+3"]), ("unlimited", ["Unlimited", "forever", math.inf])],
     "level": [("os", ["os", "OS"])],
     "unique_until": [("started", ["started", "Started"])],
+    "unique_after": [("success", ["success", "Success"])],
     "key_until": [("done", ["done", "Done"])],
 }
 
@@ -54,7 +55,8 @@ SCHEDULE_CASES = [case for case in CASES if case[0] in IN_SCHEDULES and case[2] 
 
 def arguments(name, form):
     """The option, and any other option that it needs."""
-    return {name: form} | ({"unique": "u"} if name.startswith("unique_") else {})
+    needed = {"unique": "u"} if name.startswith("unique_") else {}
+    return {name: form} | needed | ({"unique_for": 60.0} if name == "unique_after" else {})
 
 
 def plain(form):

@@ -334,7 +334,9 @@ class MemoryStore:
 
 def _holds_key(job: QueuedJob, against: QueuedJob) -> bool:
     if job.options.get("unique_for"):
-        return True  # No time passes in a test.
+        needs_success = str(job.options.get("unique_after")).lower() == "success"
+        # No time passes in a test.
+        return not needs_success or job._finished is None or job.state == "SUCCEEDED"
     if take_metadata(against._sent_params, ENQUEUED_BY)[1] == job.id:
         return False
     until_started = job.options.get("unique_until") == "started"

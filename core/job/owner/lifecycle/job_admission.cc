@@ -372,7 +372,8 @@ Result<void> JobAdmission::find_repeats(AddRequest& add) const {
   return {};
 }
 
-// A job passes its unique key on to a job that it adds with its success, or that its task enqueues.
+// A job passes its unique key on to a job that it adds with its success, or that its task enqueues,
+// or that is its copy from a retry.
 std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const AddRequest& add,
                                                           std::size_t index) const {
   const NewJob& job = add.jobs[index];
@@ -387,7 +388,7 @@ std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const 
   }
   if (!holder || waiting_.outgoing().may_have_started(*holder, *job.extras)) return {};
   if (holder->number == add.parent && holder->until == StoreTime::max()) return {};
-  if (UniqueKeys::passes_on(*holder, job.params)) return {};
+  if (UniqueKeys::passes_on(*holder, job.params) || job.extras->retry_of == holder->id) return {};
   return *holder;
 }
 

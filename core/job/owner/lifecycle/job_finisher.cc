@@ -3,11 +3,27 @@
 #include "core/rows/hosts.h"
 
 namespace headrace::job {
+namespace {
 
-const char* why_ended(JobState state, FactKind cause) {
+bool keeps_key(const JobExtras& extras, JobState end) {
+  return extras.unique_for != Millis{} &&
+         (extras.unique_after == UniqueAfter::kAny || end == JobState::kSucceeded);
+}
+
+}  // namespace
+
+const char* why_ended(JobState state, const Job& job) {
+  const FactKind cause = job.extended->stop_cause;
   if (cause == FactKind::kPartFailed) return kAnotherPartFailed;
-  if (cause == FactKind::kDeadline) return "the deadline of its workflow has passed";
+  if (cause == FactKind::kDeadline) {
+    const bool is_plain = !job.wait && job.link->key.is_zero();
+    return is_plain ? "its deadline has passed" : "the deadline of its workflow has passed";
+  }
   if (cause == FactKind::kDuplicate) return "its workflow is a duplicate";
+  return why_ended(state);
+}
+
+const char* why_ended(JobState state) {
   if (state == JobState::kExpired) return "it expired before it could start";
   return state == JobState::kStopped ? "it was stopped" : "it was removed";
 }
@@ -40,18 +56,22 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
     waiting_.timers().cancel_expiry(*job);
   }
   if (lane.queue->spec.name != kDefaultQueue) job->extended.edit().ended_in = lane.queue->spec.name;
-  if (job->extras && !job->extras->unique.empty() && job->extras->unique_for == Millis{})
+  if (job->extras && !job->extras->unique.empty() && !keeps_key(*job->extras, state))
     storage_.unique_keys().release(*job);
+  // A part reports nothing, because its root is stopped too, or fails with the part.
+  if (state == JobState::kStopped && job->extended->stop_cause == FactKind::kDeadline &&
+      job->link->key.is_zero())
+    job->extended.edit().missed_deadline = true;
   if (!job->extended->removed) count(turn, lane, state);
   if (state == JobState::kExpired || job->extended->stop_cause == FactKind::kDeadline)
     lane.lane_set.progress.has_lost_job = true;
-  const bool needs_name = is_failure(state) && job->consumer && job->extended->worker.empty();
+  const bool needs_name = job->has_failed() && job->consumer && job->extended->worker.empty();
   if (const auto* node = needs_name ? nodes_.find(*job->consumer) : nullptr) {
     job->extended.edit().worker = node->facts.name;
     job->extended.edit().host = host_of(node->facts.name, node->facts.tags);
   }
   queues_.finish(lane);
-  if (is_failure(state)) before_failure_(turn, *job);
+  if (job->has_failed()) before_failure_(turn, *job);
   job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);
   fetcher_.on_changed(job);
   if (!job->extended->moved) report(turn, *job);
@@ -113,7 +133,7 @@ bool JobFinisher::outlasts_parts(const Job& job) const {
 bool JobFinisher::end_if_stopped(Turn& turn, const JobPtr& job) {
   if (!mark_if_stopped(turn, *job) || outlasts_parts(*job)) return false;
   const JobState state = job->extended->ends_as.value_or(JobState::kStopped);
-  cancel_waiting(turn, job, state, why_ended(state, job->extended->stop_cause));
+  cancel_waiting(turn, job, state, why_ended(state, *job));
   return true;
 }
 

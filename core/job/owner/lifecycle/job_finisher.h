@@ -15,7 +15,8 @@ inline constexpr const char* kGaveWay = "another node has made it, too, while th
 using Finished = std::function<void(Turn& turn, const Job& job)>;
 
 // The error of a job that has expired, was stopped or was removed.
-const char* why_ended(JobState state, FactKind cause = FactKind::kNone);
+const char* why_ended(JobState state);
+const char* why_ended(JobState state, const Job& job);  // Also names the cause of a stop.
 // The error of a job that is dropped for the holder of its unique key.
 std::string why_key_is_taken(const JobId& holder);
 // For how long the job may still hold its unique key. max() means until the key is released.

@@ -33,8 +33,7 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
       if (extended.stop_cause == FactKind::kDeadline)
         progress.on_failure(turn.mono, took, job->number);
       storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
-      return finisher_.cancel(turn, job, *extended.ends_as,
-                              why_ended(*extended.ends_as, extended.stop_cause));
+      return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as, *job));
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};

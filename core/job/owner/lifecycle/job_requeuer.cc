@@ -36,7 +36,7 @@ JobPtr JobRequeuer::end_dispatch(std::uint64_t number, bool returns) {
 void JobRequeuer::cancel_unwanted(Turn& turn, const JobPtr& job) {
   if (job->extended->gives_way) return finisher_.cancel(turn, job, JobState::kDropped, kGaveWay);
   const auto state = job->extended->ends_as.value_or(JobState::kExpired);
-  finisher_.cancel(turn, job, state, why_ended(state, job->extended->stop_cause));
+  finisher_.cancel(turn, job, state, why_ended(state, *job));
 }
 
 void JobRequeuer::requeue(Turn& turn, std::uint64_t number) {

@@ -1,5 +1,6 @@
 #include "core/job/owner/lifecycle/job_retrier.h"
 
+#include "core/job/owner/lifecycle/job_finisher.h"
 #include "core/job_store/add_again.h"
 
 namespace headrace::job {
@@ -56,8 +57,16 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   extras.expires = extras.deadline = std::nullopt;
   extras.deadline_in = {};
   extras.request_digest.clear();
-  // The old job still holds a key with a window, so the retry would count as its duplicate.
-  if (std::exchange(extras.unique_for, {}) != Millis{}) extras.unique.clear();
+  if (extras.unique_for != Millis{}) {
+    // The copy takes over the rest of the window, so that a duplicate add returns the copy. If the
+    // key has gone to another owner, that owner would drop a copy with the key as a duplicate.
+    const bool is_here = holder || (!succeeded && extras.unique_after == UniqueAfter::kSuccess);
+    extras.unique_for = is_here ? key_is_held_for(job, now.wall) : Millis{};
+    if (extras.unique_for == Millis{}) {
+      extras.unique.clear();
+      extras.unique_after = UniqueAfter::kAny;
+    }
+  }
   if (queues_.table()->find(extras.queue) == nullptr) extras.queue.clear();
   if (job.in_workflow() && !succeeded) copy.step.edit() = step_of_copy(now, job);
   return check_new(copy).map([&] { return std::move(copy); });

@@ -60,7 +60,8 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
     time_limit = either(task->time_limit, time_limit);
     soft_time_limit = either(task->soft_time_limit, soft_time_limit);
   }
-  const bool timed = time_limit + soft_time_limit != Millis{};
+  const auto& deadline = job.link->deadline;
+  const bool timed = deadline || time_limit + soft_time_limit != Millis{};
   if (!job.extended && !job.notes && !job.wait && job.error.empty() && !timed &&
       queue.weight == 1 && !is_limited(lane) && !queue.cluster && place == 0) {
     if (!job.extras) return {};
@@ -83,8 +84,13 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
               .place = place,
               .parts = job.wait->parts,
               .headers = job.extras->headers};
-  if (const auto& expires = job.extended->expires)
-    terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
+  const auto until = [now](WallTime time) {
+    return std::min(std::chrono::ceil<Millis>(std::max(time, now + Micros{1}) - now),
+                    kLongestDuration);
+  };
+  if (deadline) terms.start_within = terms.stop_within = until(*deadline);
+  if (const auto& expires = job.extended->expires; expires && (!deadline || expires < deadline))
+    terms.start_within = until(*expires);
   Bytes encoded;
   encoded.reserve(64 + terms.key.size() + terms.headers.size());
   call::Put::whole(encoded, terms);

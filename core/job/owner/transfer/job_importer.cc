@@ -215,7 +215,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   if (job.wait) job.wait.edit() = job.wait->renewed();
   if (finisher_.mark_if_stopped(turn, job) && !finisher_.outlasts_parts(job)) {
     const auto state = std::exchange(job.extended.edit().ends_as, {}).value_or(JobState::kStopped);
-    return finish_on_arrival(turn, job, state, why_ended(state, job.extended->stop_cause));
+    return finish_on_arrival(turn, job, state, why_ended(state, job));
   }
   if (!storage_.workflows().facts().covering(job).empty()) storage_.workflows().on_accepted(job);
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
