@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <array>
@@ -105,6 +106,25 @@ Result<void> PrivateFile::check_private() const {
   return fail(Code::kForbidden, "user " + std::to_string(status_.st_uid) + " owns " + name +
                                     ", and can change it; if you trust the file, run: chown " +
                                     std::to_string(::geteuid()) + ' ' + shell_word(name));
+}
+
+Result<std::string> PrivateFile::check_mounted_secret() const {
+  const auto hidden = check_private();
+  if (hidden) return "";
+  struct statvfs mount {};
+  const bool is_read_only = ::fstatvfs(fd_, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+  const bool all_can_read = (status_.st_mode & S_IROTH) != 0;
+  const bool is_own_group = status_.st_gid == ::getegid() || ::group_member(status_.st_gid) != 0;
+  const bool is_usual = (status_.st_mode & S_IWOTH) == 0 && has_trusted_owner(status_, path_) &&
+                        (all_can_read ? is_read_only : is_own_group);
+  const auto name = printable(path_.native());
+  if (is_usual && all_can_read) return "all users who see the read-only mount can read " + name;
+  if (is_usual)
+    return "the members of group " + std::to_string(status_.st_gid) + " have access to " + name;
+  if (!is_read_only) return fail(hidden.error());
+  return fail(Code::kForbidden,
+              "other users have access to " + name +
+                  "; mount it with the mode 0400, or with 0440 and a group of this process");
 }
 
 // With the umask 002, a folder is writable for its group, which then has only one user.

@@ -27,6 +27,10 @@ class PrivateFile final {
   const struct stat& status() const { return status_; }
   // kForbidden if other users can read or change the file. The message names the remedy.
   Result<void> check_private() const;
+  // Like check_private(), but allows the modes of a secret that Kubernetes or Docker has mounted: a
+  // group of this process may have access, and all users may read on a read-only mount. Returns a
+  // warning about such a mode, or an empty string.
+  Result<std::string> check_mounted_secret() const;
 
   // Reads to the end. kInvalid: the file is a folder, or has more than `most` bytes.
   Result<std::string> read(std::size_t most);

@@ -15,6 +15,7 @@
 #include "tools/cli/json.h"
 #include "tools/cli/safe_output.h"
 #include "tools/cli/table.h"
+#include "tools/cli/ending_signals.h"
 #include "transport/system/programs.h"
 #include "transport/system/standard_streams.h"
 
@@ -127,6 +128,7 @@ void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
 
 int run_main(const Arguments& arguments, int (*program)(const Arguments&)) {
   transport::fill_standard_streams();
+  let_signals_end_process();
   filter_standard_streams();
   const int code = program(arguments);
   if (std::cout.flush() || code != kDone) return code;

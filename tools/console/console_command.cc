@@ -22,7 +22,9 @@ Result<std::string> read_token(const Options& options, const char* option, std::
   const auto context = std::string("option --") + option + ": ";
   if (options.text(option).empty())
     return fail(Code::kInvalid, context + "the path is empty; give a file");
-  auto token = console::token_from_file(runtime::expand_path(options.text(option)));
+  std::string warning;
+  auto token = console::token_from_file(runtime::expand_path(options.text(option)), warning);
+  if (!warning.empty()) std::cerr << "headrace: warning: " << context << warning << '\n';
   if (!token) token.error().message.insert(0, context);
   return token;
 }

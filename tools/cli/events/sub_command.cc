@@ -11,6 +11,7 @@
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
+#include "tools/cli/ending_signals.h"
 
 namespace headrace::cli {
 namespace {
@@ -126,8 +127,7 @@ int follow_durable(const Options& options, DurableReader reader, std::uint64_t c
     ++seen;
   }
   // Another signal ends the process at once, in case the daemon is down.
-  std::signal(SIGINT, SIG_DFL);
-  std::signal(SIGTERM, SIG_DFL);
+  let_signals_end_process();
   const auto left = reader.leave();
   return left ? kDone : failure(left.error());
 }

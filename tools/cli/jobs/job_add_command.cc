@@ -21,6 +21,7 @@
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
 #include "tools/cli/jobs/tag_wait.h"
+#include "tools/cli/ending_signals.h"
 
 namespace headrace::cli {
 namespace {
@@ -107,8 +108,7 @@ std::string stored_line;  // what is said of the job when nothing is known of it
 
 void say_and_end(int signum) {
   static_cast<void>(!::write(STDOUT_FILENO, stored_line.data(), stored_line.size()));
-  std::signal(signum, SIG_DFL);
-  ::raise(signum);
+  end_by_signal(signum);
 }
 
 // While it lives. What whoever started the program wants to be ignored stays ignored.

@@ -1,0 +1,62 @@
+"""Commands as process 1 of a container, and the secrets that containers mount."""
+
+import os
+import signal
+
+import headrace
+import pytest
+from processes import PROGRAM, Daemon, Process, children_of
+from waiting import wait_for
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+
+
+@pytest.fixture(scope="module")
+def store(tmp_path_factory):
+    with Daemon("--data", tmp_path_factory.mktemp("store")) as daemon:
+        yield daemon
+
+
+def has_socket(pid):
+    folder = f"/proc/{pid}/fd"
+    try:
+        return any("socket" in os.readlink(f"{folder}/{name}") for name in os.listdir(folder))
+    except FileNotFoundError:
+        return False
+
+
+@pytest.mark.parametrize("words", ["job wait ID", "job add idle --wait 600"])
+def test_sigterm_ends_a_waiting_command(store, words):
+    with headrace.connect(store.endpoint) as client:
+        arguments = words.replace("ID", client.jobs.add("idle").id).split()
+    command = ["unshare", "--pid", "--fork", PROGRAM, *arguments, "--node", store.endpoint]
+    with Process(command) as container:
+        (pid,) = wait_for(lambda: children_of(container.pid))
+        wait_for(lambda: has_socket(pid))
+        os.kill(pid, signal.SIGTERM)
+        assert container.wait() == 128 + signal.SIGTERM
+
+
+@pytest.mark.parametrize(
+    ("mode", "group", "mount", "message"),
+    [
+        (0o440, 0, "rw", "warning: option --token-file: the members of group 0"),
+        (0o444, 4242, "ro", "warning: option --token-file: all users"),
+        (0o444, 0, "rw", "chmod 600"),
+        (0o440, 4242, "rw", "chmod 600"),
+        (0o440, 4242, "ro", "mount it with the mode 0400"),
+    ],
+)
+def test_the_console_takes_a_mounted_secret(store, tmp_path, mode, group, mount, message):
+    file = tmp_path / "token"
+    file.write_text("a" * 16)
+    os.chown(file, 0, group)
+    file.chmod(mode)
+    script = f'mount --bind "$0" "$0"; mount -o remount,bind,{mount} "$0"; exec "$@"'
+    console = PROGRAM, "console", "--http", "0", "--token-file", file, "--node", store.endpoint
+    with Process(["unshare", "--mount", "sh", "-ec", script, tmp_path, *console]) as process:
+        process.wait_for_log(message)
+        if "warning" in message:
+            assert process.line().startswith("http://")
+        else:
+            assert process.wait() == 1
