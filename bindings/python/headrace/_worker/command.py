@@ -141,6 +141,13 @@ def _run(
     launcher: Launcher,
     first_file_limit: int,
 ) -> None:
+    if app.eager:
+        _log.warning(
+            "worker.app_is_eager",
+            "%s has eager=True, so enqueue() in other programs runs each job itself and sends none "
+            "to this worker; turn off eager in those programs",
+            options.app,
+        )
     node, child_keywords, stores = open_node(options, app)
     endpoint = (
         node.endpoint if options.data is not None else child_keywords["join"][0].split("@")[-1]

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from contextvars import Context
 from traceback import walk_tb
-from typing import Any
+from typing import Any, cast
 from weakref import WeakValueDictionary
 
 from .. import _log
@@ -26,6 +26,8 @@ from .._tasks.interception import LocalApp, LocalTask
 from .._tasks.jobs import JobRef
 from .._tasks.routes import Route
 from .._types import Seconds
+from ._commits import Commit, aafter_commit, after_commit
+from ._eager_warnings import EagerWarnings
 from ._job import Attempt, QueuedJob
 from ._runner import Runner, _outside_any_loop
 from ._store import MemoryStore
@@ -43,6 +45,7 @@ class _EagerStore(MemoryStore):
 
     def __init__(self) -> None:
         super().__init__()
+        self.warnings = EagerWarnings()
         self._jobs = WeakValueDictionary()
         self._unique = WeakValueDictionary()
         self._recent: deque[QueuedJob] = deque(maxlen=_RECENT_JOBS)
@@ -134,7 +137,9 @@ class _Caller:
         while self.origins:
             if self._claim(origin := self.origins.popleft()):
                 while job := self._store.next_runnable(origin):
+                    _warnings_of(self._store).before_job(job)
                     yield job
+                    _warnings_of(self._store).after_job(job)
 
     @contextmanager
     def _running(self) -> Iterator[Runner]:
@@ -180,30 +185,67 @@ class EagerInterceptor(_Interceptor):
 
 class _EagerRoute(_MemoryRoute):
     def _store(self, jobs: list[QueuedJob]) -> list[JobRef]:
-        handles = [_EagerJob(self._interceptor, job.id, is_pending=True) for job in jobs]
-        db: Any = self._db
-        if getattr(db, "in_atomic_block", False) is True:  # A transaction of Django is open.
-            db.on_commit(lambda: self._begin(jobs, handles).run())
-        else:
-            self._begin(jobs, handles).run()
-        return list(handles)
+        batch = _Batch(self._interceptor, jobs, has_db=self._db is not None)
+        commit = after_commit(self._db, batch.run_at_commit)
+        if self._runs_now(jobs, commit):
+            batch.begin().run()
+        return list(batch.handles)
 
     async def _astore(self, jobs: list[QueuedJob]) -> list[JobRef]:
-        handles = [_EagerJob(self._interceptor, job.id) for job in jobs]
-        await self._begin(jobs, handles).arun()
-        return list(handles)
+        batch = _Batch(self._interceptor, jobs, has_db=self._db is not None)
+        commit = await aafter_commit(self._db, batch.arun_at_commit)
+        if self._runs_now(jobs, commit):
+            await batch.begin().arun()
+        return list(batch.handles)
 
-    def _begin(self, jobs: list[QueuedJob], handles: list[_EagerJob]) -> _Caller:
-        store, origin = self._interceptor.store, _Origin()
+    def _runs_now(self, jobs: list[QueuedJob], commit: Commit) -> bool:
+        if commit is Commit.UNREPORTED and jobs:
+            _warnings_of(self._interceptor.store).runs_before_commit(jobs[0], self._db)
+        return commit is not Commit.AWAITED
+
+
+class _Batch:
+    """The jobs of one call of `enqueue()`, whose handles are pending until `begin()`."""
+
+    def __init__(self, interceptor: _Interceptor, jobs: list[QueuedJob], has_db: bool) -> None:
+        self.handles = [_EagerJob(interceptor, job.id, is_pending=True) for job in jobs]
+        self._store = interceptor.store
+        self._jobs = jobs
+        self._has_db = has_db
+
+    def begin(self) -> _Caller:
+        store, origin = self._store, _Origin()
         with store._lock:
             if parent := _running_job():  # The jobs run later, or a chain would exhaust the stack.
                 parent._origin.caller.origins.append(origin)
-            for job, handle in zip(jobs, handles, strict=True):
+            for job, handle in zip(self._jobs, self.handles, strict=True):
                 job._origin, job._generation = origin, parent._generation + 1 if parent else 0
                 handle.job = stored = store.add(job)
                 handle.id, handle.is_pending = stored.id, False
-                handle.existed = stored is not job and self._db is None
+                handle.existed = stored is not job and not self._has_db
             return _Caller(store) if parent else _Caller(store, origin)
+
+    def run_at_commit(self) -> None:
+        with self._logging_refusal():
+            self.begin().run()
+
+    def arun_at_commit(self) -> None:
+        """Runs inside `await commit()`, in a greenlet of SQLAlchemy."""
+        with self._logging_refusal():
+            sys.modules["sqlalchemy.util"].await_only(self.begin().arun())
+
+    @contextmanager
+    def _logging_refusal(self) -> Iterator[None]:
+        """An exception would look like a failed commit, and would skip the commit's other jobs."""
+        try:
+            yield
+        except Invalid as error:
+            message = "eager mode cannot run a job at %s after its commit: %s"
+            _log.error("task.eager_failed", message, self._jobs[0].topic, error)
+
+
+def _warnings_of(store: MemoryStore) -> EagerWarnings:
+    return cast(_EagerStore, store).warnings
 
 
 class _EagerJob(_MemoryJob):
@@ -244,7 +286,10 @@ class _EagerJob(_MemoryJob):
 
     def _committed(self) -> QueuedJob:
         if self.is_pending:
-            raise Invalid(f"job {self.id} runs only when its transaction commits; commit first")
+            raise Invalid(
+                f"job {self.id} runs only when its transaction commits, and never after a "
+                "rollback; commit first"
+            )
         return self._store.get(self.id)
 
 

@@ -1,0 +1,72 @@
+"""Tells the user where eager mode differs from a worker."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterable
+
+from .. import _log
+from ._job import QueuedJob
+
+_IGNORED_OPTIONS = (
+    "delay",
+    "not_before",
+    "expires",
+    "deadline",
+    "time_limit",
+    "soft_time_limit",
+    "priority",
+    "key",
+    "key_until",
+    "queue",
+    "level",
+)
+
+
+class EagerWarnings:
+    """Logs each subject once for each name of an app. Any thread may call the methods."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._logged: set[tuple[str, str]] = set()
+
+    def before_job(self, job: QueuedJob) -> None:
+        app = job.task.app
+        names = [name for name in _IGNORED_OPTIONS if job.options.get(name) is not None]
+        of_app = {
+            "schedule": app._schedules,
+            "App(queues=...)": app.queues,
+            "around_worker hooks": app._worker_hooks,
+        }
+        self._ignore(job, [*names, *job.task._backoff, *(name for name in of_app if of_app[name])])
+
+    def after_job(self, job: QueuedJob) -> None:
+        if job.events:
+            self._ignore(job, ["the events of current_job().publish()"])
+
+    def runs_before_commit(self, job: QueuedJob, db: object) -> None:
+        if self._new(job.topic, ["db"]):
+            _log.warning(
+                "task.eager_before_commit",
+                "eager mode runs the job at %s before the transaction of db= commits, and even if "
+                "the transaction rolls back, because it cannot notice a commit of %s; use "
+                "SQLAlchemy or Django's atomic(), or run `headrace worker --database URL`",
+                job.topic,
+                f"{type(db).__module__}.{type(db).__name__}",
+            )
+
+    def _ignore(self, job: QueuedJob, subjects: Iterable[str]) -> None:
+        if new := self._new(job.task.app.name, subjects):
+            _log.warning(
+                "task.eager_ignores",
+                "eager mode ignores %s (first noticed at a job of %s); for the full behaviour, "
+                "turn off eager and run `headrace worker`",
+                ", ".join(new),
+                job.topic,
+            )
+
+    def _new(self, scope: str, subjects: Iterable[str]) -> list[str]:
+        with self._lock:
+            new = [subject for subject in subjects if (scope, subject) not in self._logged]
+            self._logged.update((scope, subject) for subject in new)
+        return new
