@@ -25,6 +25,7 @@ WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wa
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
 SENDING = "sending"  # After INTERRUPT: the last results still advance over a slow link.
 CLOSED = "closed"  # The child has left its hooks and closed its node, and can be replaced now.
+EDITED = "edited"  # A job has started although a module has changed on disk. Its name follows.
 # From the child's node, followed by the fields of a `Run`. See core/job/consumer/supervision.h.
 TIME_LIMIT = "time_limit"
 KILLED = "killed"
@@ -57,6 +58,7 @@ class Assignment:
     marks_file: int | None = None  # A descriptor. A parent of release 0.4 passes none.
     limits: dict[str, int] = dataclasses.field(default_factory=dict)  # Of the whole worker.
     index: int = 0
+    reports_edits: bool = False  # A parent of release 0.5 does not know the word EDITED.
 
     def to_line(self) -> str:
         return json.dumps(dataclasses.asdict(self))

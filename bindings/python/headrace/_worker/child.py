@@ -16,6 +16,7 @@ from .._tasks.app import App
 from . import channel, logs, stacks
 from .channel import Assignment, Channel
 from .consumers import LOOK_EVERY, Consumers
+from .edits import EditWatch
 from .exit_limit import limit_exit
 from .file_limit import set_file_limit
 from .handlers import Budget, JobBudget, MemoryBudget
@@ -45,6 +46,7 @@ class Child:
         self._takes_jobs = True
         self._why_replaced: str | None = None
         self._told: set[str] = set()
+        self._edits = EditWatch(app, lambda module: self._tell(f"{channel.EDITED} {module}"))
 
     def run(self) -> bool:
         """Returns `False` if interrupted jobs are still running."""
@@ -68,7 +70,7 @@ class Child:
                 self._pool_calls = PoolCalls()
             self._consumers = Consumers(self._app, node, self._signals)
             log = logs.configure(given.log_level)
-            self._consumers.start(given, log, self._budgets())
+            self._consumers.start(given, log, self._budgets(), self._edits)
             self._tell(f"{channel.READY} {node.id}")
             finished = self._serve(node)
             self._tell(channel.STOPPING)  # The parent now limits the time for the hooks.

@@ -165,6 +165,7 @@ def _run(
         max_jobs=options.max_jobs,
         max_memory=options.max_memory,
         limits=options.limit,
+        reports_edits=not options.reload,
         drain=options.drain,
         log_level=options.log_level,
         # A leaf needs few files, and some programs that tasks start fail with a high limit.

@@ -13,6 +13,7 @@ from .. import _log
 from .._headrace import Consumer, Node, _is_sending
 from .._tasks.app import App, Task
 from .channel import Assignment
+from .edits import EditWatch
 from .handlers import Budget, async_handler, thread_handler
 from .logs import JobLogger
 from .signals import Signals
@@ -51,14 +52,17 @@ class Consumers:
 
             self._loop = EventLoop(app, node, signals)
 
-    def start(self, given: Assignment, log: JobLogger | None, budgets: Sequence[Budget]) -> None:
+    def start(
+        self, given: Assignment, log: JobLogger | None, budgets: Sequence[Budget], edits: EditWatch
+    ) -> None:
+        watch = edits if given.reports_edits else None
         tasks = _tasks_of(self._app).items()
         if plain := {topic: task for topic, task in tasks if not task.is_async}:
-            handler = thread_handler(plain.values(), budgets, log)
+            handler = thread_handler(plain.values(), budgets, log, watch)
             self._consumers.append(self._node.consume(list(plain), handler, given.threads))
         coroutines = {topic: task for topic, task in tasks if task.is_async}
         if coroutines and self._loop is not None:
-            ahandler = async_handler(coroutines.values(), budgets, log)
+            ahandler = async_handler(coroutines.values(), budgets, log, watch)
             self._consumers.append(self._loop.consume(list(coroutines), ahandler, given.async_jobs))
 
     def check(self) -> None:

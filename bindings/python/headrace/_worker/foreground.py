@@ -14,6 +14,7 @@ from .._tasks.app import App
 from . import logs
 from .channel import Assignment
 from .consumers import LOOK_EVERY, Consumers
+from .edits import EditWarning, EditWatch
 from .signals import Signals
 from .supervisor import log_stopping
 from .terminal import terminal_restored
@@ -32,6 +33,7 @@ class Foreground:
         self._app = app
         self._node = node
         self._signals = signals
+        self._edits = EditWatch(app, EditWarning().log)
 
     def run(
         self,
@@ -47,7 +49,8 @@ class Foreground:
         self._signals.die_at_third_request()
         with terminal_restored(), self._app.running_on(self._node):
             consumers = Consumers(self._app, self._node, self._signals)
-            consumers.start(self._assignment, logs.configure(self._assignment.log_level), ())
+            log = logs.configure(self._assignment.log_level)
+            consumers.start(self._assignment, log, (), self._edits)
             set_trouble("")
             on_ready()
             while not self._signals.stops:

@@ -17,6 +17,7 @@ from .._failure import original
 from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
+from .edits import EditWatch
 from .logs import JobLogger
 from .memory import format_size, resident_bytes
 
@@ -86,25 +87,41 @@ class MemoryBudget:
 
 
 def thread_handler(
-    tasks: Iterable[Task[Any, Any]], budgets: Sequence[Budget], log: JobLogger | None
+    tasks: Iterable[Task[Any, Any]],
+    budgets: Sequence[Budget],
+    log: JobLogger | None,
+    edits: EditWatch | None,
 ) -> Handler[object]:
-    handler: Handler[object] = _by_topic({task.topic: task.run_job for task in tasks})
+    handler: Handler[object] = _by_topic({task.topic: task.run_job for task in tasks}, edits)
     if log is not None:
         handler = _logged(handler, log)
     return functools.reduce(_budgeted, budgets, handler)
 
 
 def async_handler(
-    tasks: Iterable[Task[Any, Any]], budgets: Sequence[Budget], log: JobLogger | None
+    tasks: Iterable[Task[Any, Any]],
+    budgets: Sequence[Budget],
+    log: JobLogger | None,
+    edits: EditWatch | None,
 ) -> AsyncHandler:
-    handler: AsyncHandler = _by_topic({task.topic: task.arun_job for task in tasks})
+    handler: AsyncHandler = _by_topic({task.topic: task.arun_job for task in tasks}, edits)
     if log is not None:
         handler = _alogged(handler, log)
     return functools.reduce(_abudgeted, budgets, handler)
 
 
-def _by_topic(runners: Mapping[str, Handler[T]]) -> Handler[T]:
-    return lambda job: runners[job.topic](job)
+def _by_topic(runners: Mapping[str, Handler[T]], edits: EditWatch | None) -> Handler[T]:
+    if edits is None:
+        return lambda job: runners[job.topic](job)
+
+    def run(job: RunningJob) -> T:
+        if monotonic() >= edits.look_at:
+            edits.look()
+            if not job._may_begin():  # Looking at the files has released the GIL.
+                raise HandBack(_WAS_PAUSED)
+        return runners[job.topic](job)
+
+    return run
 
 
 def _budgeted(handler: Handler[object], budget: Budget) -> Handler[object]:

@@ -61,6 +61,7 @@ class Process:
         self._deadline = math.inf  # When `advance()` takes the next step of the shutdown.
         self._drain = assignment.drain
         self.was_interrupted = False
+        self.edited_module: str | None = None
         self._has_hung_thread = False
         self._is_killed_after_drain = False
         self._exit_code: int | None = None
@@ -182,6 +183,8 @@ class Process:
             self.stop()
             # An interrupted job would run again uncounted, and may cause the next hung thread.
             self._is_killed_after_drain = not was_stopped
+        elif word == channel.EDITED:
+            self.edited_module = " ".join(details)
         elif word == channel.WAITING:
             self.is_waiting = True
         else:

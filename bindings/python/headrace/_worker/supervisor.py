@@ -11,6 +11,7 @@ from collections.abc import Callable
 from .. import _log
 from . import channel
 from .channel import Assignment
+from .edits import EditWarning
 from .errors import WorkerError
 from .launcher import Launcher
 from .orphans import Orphans
@@ -51,6 +52,7 @@ class Supervisor:
         self._new_identities = (Identity(f"{name}-{number}") for number in itertools.count(1))
         self._free_identities: list[Identity] = []
         self._orphans = Orphans()
+        self._edit_warning = EditWarning()
         self._was_ready = False
         self._last_ready_at = 0.0
         self._failed_starts = 0
@@ -135,6 +137,8 @@ class Supervisor:
             was_ready, dropped = child.is_ready, child.dropped_lines
             code = child.advance()
             self.dropped_lines += child.dropped_lines - dropped
+            if child.edited_module is not None:
+                self._edit_warning.log(child.edited_module)
             if child.is_ready and not was_ready:
                 self._failed_starts = 0
                 self.node_ids |= {child.node_id}

@@ -266,6 +266,7 @@ def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
     defined = backend.app.task(
         make(task, partial(_Attempt, backend, task, watcher)), name=backend.topic(task), **options
     )
+    defined.__module__ = task.func.__module__  # A worker notices an edit of this module.
     defined._read_arguments = partial(_calls.arguments_by_name, task)
 
 
