@@ -1,7 +1,7 @@
 """A worker warns where it cannot do what its user probably expects."""
 
-import headrace
 import pytest
+from headrace._worker import cpu_quota, options
 from waiting import wait_for
 from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
@@ -48,3 +48,29 @@ def test_a_worker_warns_of_an_eager_app(site):
     (site.folder / "lab.py").write_text(LAB + "app.eager = True\n")
     site.back_end(app="lab")
     assert logged(site, "worker.app_is_eager")
+
+
+@pytest.mark.parametrize(
+    ("group", "files", "fitting"),
+    [
+        ("0::/", {"cpu.max": "150000 100000"}, 2),
+        ("0::/a/b", {"a/cpu.max": "50000 100000", "a/b/cpu.max": "300000 100000"}, 1),
+        ("0::/", {"cpu.max": "max 100000"}, None),
+        ("0::/", {"cpu.max": "350000 100000"}, None),
+        ("3:cpu,cpuacct:/a", {"cpu/cpu.cfs_quota_us": "300", "cpu/cpu.cfs_period_us": "100"}, 3),
+        ("3:cpu:/a", {"cpu/a/cpu.cfs_quota_us": "-1", "cpu/a/cpu.cfs_period_us": "100"}, None),
+        ("", {}, None),
+    ],
+)
+def test_a_cpu_quota_below_four_processes_causes_a_warning(tmp_path, caplog, group, files, fitting):
+    files = {f"sys/fs/cgroup/{name}": text for name, text in files.items()}
+    for name, text in (files | {"proc/self/cgroup": group}).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text + "\n")
+    cpu_quota.warn_of_cpu_quota(4, tmp_path)
+    assert f"--processes {fitting} " in caplog.text if fitting else not caplog.text
+
+
+def test_only_the_default_number_of_processes_is_compared_with_the_quota():
+    assert options.parse(["lab"]).has_default_processes
+    assert not options.parse(["lab", "--processes=4"]).has_default_processes

@@ -28,6 +28,7 @@ from . import logs, reloader
 from .backlog import BacklogSurvey
 from .burst import Burst
 from .channel import Assignment
+from .cpu_quota import warn_of_cpu_quota
 from .errors import UsageError, WorkerError
 from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
@@ -141,6 +142,8 @@ def _run(
     launcher: Launcher,
     first_file_limit: int,
 ) -> None:
+    if options.has_default_processes:
+        warn_of_cpu_quota(options.processes)
     if app.eager:
         _log.warning(
             "worker.app_is_eager",

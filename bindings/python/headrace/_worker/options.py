@@ -65,6 +65,7 @@ class Options:
     private: bool
     allow_user: list[str]
     json: bool
+    has_default_processes: bool
 
 
 class _Parser(argparse.ArgumentParser):
@@ -85,6 +86,7 @@ def parse(argv: list[str]) -> Options:
 
 def from_values(values: Mapping[str, Any]) -> Options:
     """Returns the options among the values that a parser has read, or raises `UsageError`."""
+    values = {**values, "has_default_processes": values["processes"] is None}
     given = {field.name: values[field.name] for field in fields(Options)}
     if isinstance(given["node"], list):
         given["node"] = ",".join(given["node"])
