@@ -1,5 +1,6 @@
 """A worker warns where it cannot do what its user probably expects."""
 
+import headrace
 import pytest
 from headrace._worker import cpu_quota, options
 from waiting import wait_for
@@ -74,3 +75,18 @@ def test_a_cpu_quota_below_four_processes_causes_a_warning(tmp_path, caplog, gro
 def test_only_the_default_number_of_processes_is_compared_with_the_quota():
     assert options.parse(["lab"]).has_default_processes
     assert not options.parse(["lab", "--processes=4"]).has_default_processes
+
+
+@pytest.mark.slow
+def test_a_queue_that_nothing_uses_causes_a_warning(site):
+    (site.folder / "lab.py").write_text(LAB)
+    with headrace.Node(data=site.folder / "store") as node:
+        node.queues["routed"].set(topics=["lab.>"])
+        node.queues["gpus"].set()
+        limits = [f"--limit={name}=1" for name in ("gpu", "gpus", "infer", "routed", "declared")]
+        site.start(f"--node={node.endpoint}", *limits, app="lab")
+        site.start(f"--node={node.endpoint}", "--queues=default,routet", app="lab")
+    gpus, infer, routet = logged(site, "worker.queue_unused")
+    assert "--limit names the queue gpus" in gpus and gpus.endswith("did you mean 'gpu'?")
+    assert infer.endswith("did you mean 'gpu', the queue of the task lab.infer?")
+    assert "--queues names the queue routet" in routet and routet.endswith("'routed'?")

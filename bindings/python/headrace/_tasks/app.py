@@ -463,6 +463,10 @@ class App:
     def _consumed_tasks(self) -> dict[str, Task[..., Any]]:
         return {topic: task for topic, task in self.tasks.items() if not task.is_external}
 
+    def _named_queues(self) -> set[str]:
+        of_tasks = (task.options.get("queue") or "default" for task in self.tasks.values())
+        return {"default", *of_tasks, *self.queues}
+
     def _failure_hooks_of(self, topic: str) -> list[str]:
         """A hook has no hooks, so that its own failure cannot cause a loop."""
         return [] if topic in self._failure_hooks else sorted(self._failure_hooks)

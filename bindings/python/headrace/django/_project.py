@@ -79,6 +79,10 @@ class Project(App):
         for app in self._apps:
             app.declare_schedules(node)
 
+    def _named_queues(self) -> set[str]:
+        of_tasks = (task.queue_name for task in declared_tasks().values())
+        return {*super()._named_queues(), *of_tasks, *self._backend.queues}
+
     def _warn_of_async_tasks_under_gevent(self) -> None:
         """The patched queue of asgiref's executor works only on the thread that has created it."""
         topics = sorted(topic for topic, task in self.tasks.items() if task.is_async)
