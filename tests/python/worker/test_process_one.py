@@ -30,6 +30,33 @@ if os.getpid() == 1:
 def orphans() -> None:
     raise RuntimeError(subprocess.run(["sh", "-c", {SCRIPT!r}]).returncode)
 """
+# The main thread adopts both processes. The orphan's end shows that the worker has looked at them.
+APP_WITH_THREADS = """
+import multiprocessing, os, subprocess, threading, time, headrace
+app = headrace.App("shop")
+
+@app.task(name="codes")
+def codes() -> list:
+    programs, forked = [], multiprocessing.get_context("fork").Process(target=os._exit, args=[8])
+
+    def start():
+        programs.append(subprocess.Popen(["sh", "-c", "exit 7"]))
+        forked.start()
+
+    thread = threading.Thread(target=start)
+    thread.start()
+    thread.join()
+    for pid in programs[0].pid, forked.pid:
+        os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+    orphan = int(subprocess.check_output(["sh", "-c", "sleep 0.1 & echo $!"]))
+    try:
+        while True:
+            os.kill(orphan, 0)
+            time.sleep(0.01)
+    except ProcessLookupError:
+        forked.join()
+        return [programs[0].wait(), forked.exitcode]
+"""
 
 
 def process_one(launcher):
@@ -95,6 +122,21 @@ def test_a_python_worker_collects_zombies_but_not_the_children_of_its_app(site):
     worker, client = site.back_end(app="shop", command=(*ALONE, *COMMAND))
     leave_orphans_and_stop(client, worker, own_children=2)
     assert (site.folder / "helper").read_text() == "7"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("more", [(), ("--reload",)])
+def test_a_foreground_worker_collects_zombies(site, more):
+    (site.folder / "shop.py").write_text(APP)
+    worker, client = site.back_end("--foreground", *more, app="shop", command=(*ALONE, *COMMAND))
+    leave_orphans_and_stop(client, worker, own_children=1)
+
+
+@pytest.mark.slow
+def test_a_foreground_worker_leaves_a_task_the_exit_codes_of_its_processes(site):
+    (site.folder / "shop.py").write_text(APP_WITH_THREADS)
+    _, client = site.back_end("--foreground", app="shop", command=(*ALONE, *COMMAND))
+    assert client.jobs.add("codes", max_attempts=1).result(DEADLINE) == [7, 8]
 
 
 def test_sigterm_ends_a_python_worker_whose_import_hangs(site):

@@ -15,6 +15,7 @@ from . import logs
 from .channel import Assignment
 from .consumers import LOOK_EVERY, Consumers
 from .edits import EditWarning, EditWatch
+from .orphans import Orphans, TaskPrograms
 from .signals import Signals
 from .supervisor import log_stopping
 from .terminal import terminal_restored
@@ -47,8 +48,10 @@ class Foreground:
         if isinstance(sys.stdout, io.TextIOWrapper):
             sys.stdout.reconfigure(line_buffering=True)
         self._signals.die_at_third_request()
+        programs = TaskPrograms()
         with terminal_restored(), self._app.running_on(self._node):
             consumers = Consumers(self._app, self._node, self._signals)
+            orphans = Orphans()  # The processes that the hooks have started are no orphans.
             log = logs.configure(self._assignment.log_level)
             consumers.start(self._assignment, log, (), self._edits)
             set_trouble("")
@@ -56,6 +59,7 @@ class Foreground:
             while not self._signals.stops:
                 check()
                 consumers.check()
+                orphans.collect(programs)
                 self._signals.wait()
             on_stop()
             log_stopping(self._assignment.drain)

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import posix
 import re
-from collections.abc import Iterable
+import subprocess
+import sys
+from collections.abc import Iterable, Iterator
 from pathlib import Path
+from typing import Any
+from weakref import WeakValueDictionary
 
 
 class Orphans:
@@ -29,6 +34,37 @@ class Orphans:
         for pid in children.difference(self._of_application, own_children):
             with contextlib.suppress(ChildProcessError):
                 posix.waitpid(pid, os.WNOHANG)
+
+
+class TaskPrograms:
+    """Iterates over the IDs of the processes for whose exit codes a task of process 1 may ask.
+
+    The main thread also adopts the children of a thread that has ended, although they are no
+    orphans. This class knows the processes of `subprocess` and `multiprocessing`.
+    """
+
+    def __init__(self) -> None:
+        self._programs: WeakValueDictionary[int, subprocess.Popen[Any]] = WeakValueDictionary()
+        if os.getpid() != 1:
+            return
+        start = subprocess.Popen.__init__
+
+        @functools.wraps(start)
+        def start_noted(program: subprocess.Popen[Any], /, *args: Any, **keywords: Any) -> None:
+            start(program, *args, **keywords)
+            self._programs[program.pid] = program
+
+        subprocess.Popen.__init__ = start_noted  # type: ignore[method-assign,assignment]
+
+    def __iter__(self) -> Iterator[int]:
+        for reference in self._programs.valuerefs():  # A copy, because tasks add programs.
+            program = reference()
+            if program is not None and program.returncode is None:
+                yield program.pid
+        # active_children() would collect the exit codes while a task's join() waits for them.
+        for process in list(getattr(sys.modules.get("multiprocessing.process"), "_children", ())):
+            with contextlib.suppress(ValueError):  # A task has just closed the process.
+                yield process.pid
 
 
 def _children_of_this_thread() -> set[int]:

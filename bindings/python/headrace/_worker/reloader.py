@@ -15,6 +15,7 @@ import time
 
 from .. import _log
 from .lifeline import die_with_parent
+from .orphans import Orphans
 from .signals import Signals
 from .sources import Sources, source_folders
 from .terminal import terminal_restored
@@ -38,6 +39,7 @@ class Reloader:
 
     def __init__(self, app: str, signals: Signals) -> None:
         self._signals = signals
+        self._orphans = Orphans()
         self._folders = source_folders(app)
         self._sources = Sources(self._folders)
 
@@ -82,6 +84,7 @@ class Reloader:
             )
             has_changed, signals_sent = False, 0
             while worker.poll() is None:
+                self._orphans.collect([worker.pid])
                 if not has_changed and not self._signals.stops:
                     has_changed = self._notices_change()
                 if signals_sent < has_changed + self._signals.stops:
