@@ -175,7 +175,7 @@ class Attempt:
     ) -> None:
         self.id = job.id
         self.topic = job.topic
-        self.params = as_stored(job._sent_params)
+        self.params = as_stored(job._params)
         self.payload = memoryview(job._payload)
         self.attempt = job.attempts + 1
         self.is_last_attempt = is_last
