@@ -46,7 +46,7 @@ class CallEncoder:
 
     def encode_many(self, calls: Iterable[object]) -> list[Call]:
         if "id" in self._options and len(calls := list(calls)) > 1:
-            return self._encode_repeat(calls)
+            return self._encode_repeat(list(calls))
         encoded: list[Call] = []
         # Most batches need only their parameters encoded, which saves two calls for each job.
         plain = (
