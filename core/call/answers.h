@@ -64,8 +64,9 @@ struct Greeting {
   // The node's revocations, if call::Hello has named another digest. Otherwise 0 and empty.
   std::uint64_t revocations_digest = 0;
   std::vector<Bytes> revocations{};
-  // Only if call::Hello has asked: the node knows no store besides `owner`, online or offline.
-  bool has_only_one_owner = false;
+  // Only if call::Hello has asked: the node knows no store besides `owner`, or none that is offline.
+  // Stores that have retired or been forgotten do not count.
+  bool has_only_one_owner = false, are_owners_online = false;
 
   ProtocolLevel level() const {
     return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
@@ -86,7 +87,7 @@ struct Greeting {
     f.later(revocations_digest, std::uint64_t{0}).later_if(!revocations.empty(), [&] {
       f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
     });
-    f.later(has_only_one_owner, false);
+    f.later(has_only_one_owner, false).later(are_owners_online, false);
   }
 };
 

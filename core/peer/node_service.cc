@@ -19,10 +19,13 @@ bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
              [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
 }
 
-bool is_only_owner(const NodeId& owner, CallRouter& router) {
-  return std::ranges::all_of(router.owners(), [&](const OwnerInfo& store) {
-    return store.id == owner || router.routing().choice().successor_of(store.id);
+void describe_other_owners(CallRouter& router, Greeting& greeting) {
+  auto others = router.owners();
+  std::erase_if(others, [&](const OwnerInfo& store) {
+    return store.id == greeting.owner || router.routing().choice().successor_of(store.id);
   });
+  greeting.has_only_one_owner = others.empty();
+  greeting.are_owners_online = std::ranges::none_of(others, &OwnerInfo::away);
 }
 
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& call) {
@@ -42,8 +45,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& cal
                     .admitted_users = config.admitted_users,
                     .stated_level = kProtocolLevel};
   parts.router.routing().describe_owner(call.set, greeting);
-  if (call.asks_for_stores)
-    greeting.has_only_one_owner = is_only_owner(greeting.owner, parts.router);
+  if (call.asks_for_stores) describe_other_owners(parts.router, greeting);
   parts.revocations.tell_client(call.revocations, greeting);
   return greeting;
 }

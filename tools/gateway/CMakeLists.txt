@@ -2,7 +2,7 @@
 find_package(Boost 1.74 CONFIG REQUIRED)  # The headers of Asio.
 find_package(OpenSSL 3.0 REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc http/*.cc)
 add_library(headrace_gateway STATIC ${sources})
 # The server needs Asio and OpenSSL, and the routes need JSON and the node, so the two units share few headers.
 headrace_groups(headrace_gateway APART connection.cc connection_socket.cc server.cc)

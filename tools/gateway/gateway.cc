@@ -70,7 +70,10 @@ void Gateway::tick() {
   events_.tick();
   if (now - probed_at_ < kProbeEvery) return;
   probed_at_ = now;
-  for (const auto& token : tokens_.all()) token->probe();
+  for (const auto& token : tokens_.all()) {
+    token->probe();
+    if (router_.has_had_key()) token->return_to_key_owner(background_);
+  }
 }
 
 void Gateway::wait_for_runs(Millis longest) {

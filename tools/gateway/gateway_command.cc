@@ -8,8 +8,8 @@
 #include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/log_options.h"
 #include "tools/cli/reach.h"
-#include "tools/gateway/connection_socket.h"
 #include "tools/gateway/gateway.h"
+#include "tools/gateway/http/connection_socket.h"
 #include "transport/system/file_limit.h"
 
 namespace headrace::cli {

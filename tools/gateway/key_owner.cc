@@ -36,12 +36,27 @@ KeyOwner::KeyOwner(ClientOptions link, ClientPtr usual, Background& background, 
       usual_(std::move(usual)),
       background_(background),
       log_(std::move(log)),
-      nodes_(nodes_with_any_owner(link_)) {}
+      nodes_(nodes_with_any_owner(link_)),
+      began_(runtime::mono_now()) {}
 
 ClientPtr KeyOwner::known_client() const {
   if (nodes_.empty()) return usual_;
   const std::lock_guard lock(mutex_);
   return client_ && *reach_ == Reach::kReached ? client_ : nullptr;
+}
+
+// The usual client fails over at once, so it is better as long as it leads to the same store.
+ClientPtr KeyOwner::client_without_key() const {
+  if (nodes_.empty()) return usual_;
+  const std::lock_guard lock(mutex_);
+  const bool is_reached = client_ && *reach_ == Reach::kReached;
+  return is_reached && usual_owner_ != owner_of(guide_) ? client_ : usual_;
+}
+
+bool KeyOwner::should_search() const {
+  if (known_client()) return false;
+  const std::lock_guard lock(mutex_);
+  return !is_closed_ && usual_owner_ != owner_of(guide_);
 }
 
 Result<ClientPtr> KeyOwner::find_client() {
@@ -52,7 +67,8 @@ Result<ClientPtr> KeyOwner::find_client() {
   if (!last_search_ && asked_at < searched_at_) return fail(last_search_.error());
   auto found = search();
   if (!found && last_search_ && found.error().code == Code::kUnreachable)
-    log_(LogCode::warning("gateway.key_store_unreachable"), "refused: " + found.error().message);
+    log_(LogCode::warning("gateway.key_store_unreachable"),
+         "the gateway refuses a request if " + found.error().message);
   last_search_ = found.map([](const ClientPtr&) {});
   searched_at_ = runtime::mono_now();
   return found;
@@ -101,16 +117,31 @@ Result<Greeting> KeyOwner::ask_who_takes_over(const NodeId& previous) const {
     if (!answer) continue;
     if (owner_of(*answer).is_zero())
       return keys_are_out_of_reach("node " + answer->name + " has not found its store yet");
-    const bool may_take_over = previous.is_zero()
-                                   ? answer->owner_is_set || answer->has_only_one_owner
-                                   : answer->set_is_gone;
+    const bool may_take_over = previous.is_zero() ? may_guess_owner(*answer) : answer->set_is_gone;
     if (node == nodes_.front() || may_take_over) return answer;
     break;
   }
   if (!answer && answer.error().code == Code::kForbidden) return answer;
   return keys_are_out_of_reach("the first node, at " + nodes_.front().text() +
-                               ", does not answer; start that node, or name the store with the "
+                               ", does not answer; start that node, remove it from --node if it is "
+                               "gone, or name the store with the "
                                "gateway's option --owner");
+}
+
+// The first node has never answered. If no store is missing, that node has probably retired.
+bool KeyOwner::may_guess_owner(const Greeting& next) const {
+  constexpr std::chrono::seconds kOutageIsNoticedWithin{15};
+  if (next.owner_is_set || next.has_only_one_owner) return true;
+  if (!next.are_owners_online || runtime::mono_now() - began_ < kOutageIsNoticedWithin)
+    return false;
+  log_(LogCode::warning("gateway.key_store_guessed"),
+       "the first node, at " + nodes_.front().text() +
+           ", has never answered, and no store is offline, so requests with an Idempotency-Key go "
+           "to the store " +
+           name_of_owner(next) +
+           "; if that node has used another store, a repeat can run twice; correct --node, or pass "
+           "--owner");
+  return true;
 }
 
 Result<ClientPtr> KeyOwner::connect_to_owner(const NodeId& owner) const {
@@ -127,9 +158,11 @@ Result<ClientPtr> KeyOwner::connect_to_owner(const NodeId& owner) const {
 
 // The first node may be down by the time of the first request with a key.
 void KeyOwner::observe(const Greeting& greeting) {
-  if (nodes_.empty() || client::connection_of(*usual_)->node() != nodes_.front()) return;
+  if (nodes_.empty() || owner_of(greeting).is_zero()) return;
+  const bool is_first_node = client::connection_of(*usual_)->node() == nodes_.front();
   const std::lock_guard lock(mutex_);
-  if (!reach_ && !owner_of(greeting).is_zero()) guide_ = greeting;
+  usual_owner_ = owner_of(greeting);
+  if (is_first_node && !reach_) guide_ = greeting;
 }
 
 void KeyOwner::probe() {

@@ -3,7 +3,10 @@
 // A store knows only its own IDs, so a repeat must not follow the token's client to another store.
 // That store is `--owner`, or else the owner of the first node. Nodes keep their owner through
 // outages, so the first node's answer counts whenever there is one. While the first node is silent,
-// another store takes over only if the previous store has retired or been forgotten. Any thread.
+// another store takes over only if the previous store has retired or been forgotten.
+//
+// Orders and unique keys hold within one store. So once the gateway has had a key, the other adds
+// return to that store too, when the store returns. Any thread.
 #pragma once
 
 #include <atomic>
@@ -27,6 +30,9 @@ class KeyOwner final {
 
   // Null if find_client() is needed. Never blocks.
   ClientPtr known_client() const;
+  ClientPtr client_without_key() const;  // Never null, and never blocks.
+  // Whether the usual client may have left the store, and find_client() could lead back there.
+  bool should_search() const;
   // Blocks while it asks the nodes. kUnreachable: no node leads to the store.
   Result<ClientPtr> find_client();
   // Call this with the answers to the usual client's hellos.
@@ -41,6 +47,7 @@ class KeyOwner final {
 
   Result<ClientPtr> search();
   Result<Greeting> ask_who_takes_over(const NodeId& previous) const;
+  bool may_guess_owner(const Greeting& next) const;
   Result<ClientPtr> connect_to_owner(const NodeId& owner) const;
 
   const ClientOptions link_;
@@ -49,14 +56,16 @@ class KeyOwner final {
   const Log log_;
   // Empty if the usual client keeps to one owner by itself.
   const std::vector<transport::Endpoint> nodes_;
+  const MonoTime began_;
 
   std::mutex search_mutex_;  // Guards the next two members, and is locked before `mutex_`.
   Result<void> last_search_;
   MonoTime searched_at_{};
 
   mutable std::mutex mutex_;
-  Greeting guide_;    // Names the store. Its owner is zero until a node has answered.
-  ClientPtr client_;  // Demands that store.
+  Greeting guide_;      // Names the store. Its owner is zero until a node has answered.
+  ClientPtr client_;    // Demands that store.
+  NodeId usual_owner_;  // As of the latest hello.
   bool is_closed_ = false;
   // Belongs to `client_`, and is shared with the callbacks of its probes.
   std::shared_ptr<std::atomic<Reach>> reach_;

@@ -34,9 +34,8 @@ Result<void> check_repeat(const Stored& event) {
 }
 
 tl::unexpected<Error> lost_key_store() {
-  return fail(
-      Code::kUnreachable,
-      "the gateway has lost the store for requests with an Idempotency-Key; repeat the request");
+  return fail(Code::kUnreachable,
+              "the gateway has lost the store to which it sends adds; repeat the request");
 }
 
 // Returns the callback for a call. It holds the token, so that a reload does not cut the call off.

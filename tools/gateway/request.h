@@ -5,7 +5,7 @@
 
 #include "nodes/daemon/event_json.h"
 #include "tools/cli/http_json.h"
-#include "tools/gateway/server.h"
+#include "tools/gateway/http/server.h"
 #include "tools/gateway/token.h"
 
 namespace headrace::gateway {

@@ -101,7 +101,9 @@ void Router::run(const Route& route, Request request) {
   const auto exchange = request.exchange;
   if (route.has(Route::kAdds)) {
     const bool has_key = exchange->request().headers.contains("idempotency-key");
-    request.client = has_key ? request.token->key_owner().known_client() : request.token->client();
+    const KeyOwner& owner = request.token->key_owner();
+    request.client = has_key ? owner.known_client() : owner.client_without_key();
+    if (has_key) has_had_key_ = true;
   }
   const bool seeks_owner = route.has(Route::kAdds) && !request.client;
   if (!route.has(Route::kBlocks) && !seeks_owner && bytes <= limits::kGatewaySmallBodyBytes)

@@ -34,7 +34,8 @@ class Router final {
   Router(std::vector<Route> routes, const TokenTable& tokens, Background& background)
       : routes_(std::move(routes)), tokens_(tokens), tasks_(background) {}
 
-  void handle(const ExchangePtr& exchange);  // On the server's thread.
+  void handle(const ExchangePtr& exchange);          // On the server's thread.
+  bool has_had_key() const { return has_had_key_; }  // An Idempotency-Key, with any token.
   void begin_shutdown() { is_shutting_down_ = true; }
 
  private:
@@ -46,7 +47,7 @@ class Router final {
   const std::vector<Route> routes_;
   const TokenTable& tokens_;
   RequestTasks tasks_;
-  std::atomic<bool> is_shutting_down_{false};
+  std::atomic<bool> is_shutting_down_{false}, has_had_key_{false};
 };
 
 }  // namespace headrace::gateway

@@ -7,6 +7,7 @@
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/clock.h"
 #include "nodes/trust/credential_files.h"
+#include "tools/console/guarded.h"
 
 namespace headrace::gateway {
 namespace {
@@ -111,6 +112,15 @@ void Token::probe() {
             answer.map([this](const Answer& one) { key_owner_.observe(std::get<Greeting>(one)); }));
       });
   if (!begun || !*begun) finish(control::or_full(begun));
+}
+
+void Token::return_to_key_owner(Background& background) {
+  if (!key_owner_.should_search() || is_searching_.exchange(true)) return;
+  background.run([self = shared_from_this()] {
+    static_cast<void>(console::guarded(
+        [&] { return self->key_owner_.find_client().map([](const ClientPtr&) {}); }));
+    self->is_searching_ = false;
+  });
 }
 
 // Only one probe is open at a time.

@@ -19,7 +19,7 @@ struct Cluster {
   std::atomic<std::size_t> leaves{0};
 };
 
-class Token final {
+class Token final : public std::enable_shared_from_this<Token> {
  public:
   // Does not wait for a node.
   static Result<std::unique_ptr<Token>> open(TokenEntry entry, Cluster& cluster,
@@ -36,6 +36,8 @@ class Token final {
   // Asks the node whether it answers this token, unless that question is still open.
   void probe();
   Result<void> last_probe() const;
+  // Begins a search for the store of the keys, if the token's client has left that store.
+  void return_to_key_owner(Background& background);
   // Waits until `answered_by` for the open calls, and then ends them.
   void close(MonoTime answered_by);
   void retire() { is_retired_ = true; }
@@ -51,7 +53,8 @@ class Token final {
 
   const TokenEntry entry_;
   Cluster& cluster_;
-  std::atomic<bool> is_retired_{false}, is_refused_{false}, is_probing_{false};
+  std::atomic<bool> is_retired_{false}, is_refused_{false}, is_probing_{false},
+      is_searching_{false};
   MonoTime recorded_at_{};  // Belongs to the open probe.
 
   mutable std::mutex probe_mutex_;

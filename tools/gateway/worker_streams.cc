@@ -78,7 +78,7 @@ void WorkerStreams::review(Worker& worker) const {
   if (!worker.token().may_stream()) return worker.close();
   if (worker.is_silent()) {
     worker.close();
-    return log_(LogCode::warning("gateway.worker_lost"),
+    return log_(LogCode::warning("gateway.worker_silent"),
                 worker.description() + " has sent no heartbeat for " +
                     format_duration(timers::kHttpWorkerIsLostAfter) + ", so its stream is closed");
   }

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import uuid
 
 import headrace
 import pytest
@@ -104,6 +105,13 @@ def test_a_key_waits_for_its_store_at_old_and_new_gateways(stores):
         wait_for(lambda caller=caller: charge(caller) == 200)
     assert (stores.count("first"), stores.count("second")) == (1, 0)
 
+    def shares_a_store(caller):
+        body = {"topic": "once", "unique": uuid.uuid4().hex}
+        keyed = caller.call("/v1/jobs", body, headers={"Idempotency-Key": body["unique"]})
+        return caller.call("/v1/jobs", body) == keyed | {"existed": True}
+
+    wait_for(lambda: all(map(shares_a_store, callers)), what="the adds without a key to return")
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", ["retired", "forgotten"])
@@ -131,6 +139,17 @@ def test_the_next_store_takes_over_from_a_store_that_is_gone(stores, end):
         )
     for caller in used, stores.gateway():
         wait_for(lambda caller=caller: charge(caller) == 200)
+    assert stores.count("second") == 1
+
+
+@pytest.mark.ci
+def test_a_new_gateway_guesses_the_store_if_its_first_node_is_gone_and_no_store_is_missing(stores):
+    second = stores.second.endpoint
+    stores.enter_context(Daemon("--data", stores.folder / "third", "--join", second))
+    nodes = f"{reserved_endpoint()},{second}"
+    with Gateway(stores.folder / "tokens", nodes) as gateway:
+        wait_for(lambda: charge(gateway.caller(stores.secret)) == 200, 60, interval=0.5)
+        gateway.wait_for_log("go to the store second")
     assert stores.count("second") == 1
 
 

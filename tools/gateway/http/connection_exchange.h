@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "tools/gateway/server.h"
+#include "tools/gateway/http/server.h"
 #include "transport/system/mutex.h"
 
 namespace headrace::gateway {

@@ -1,6 +1,6 @@
 // Asio waits for the sockets, the timer and the calls of other threads. A connection reads only
 // when its socket is ready, so all connections share one buffer.
-#include "tools/gateway/server.h"
+#include "tools/gateway/http/server.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,7 +13,7 @@
 #include <mutex>
 
 #include "headrace/limits/gateway.h"
-#include "tools/gateway/connection.h"
+#include "tools/gateway/http/connection.h"
 #include "transport/system/file_limit.h"
 #include "transport/system/tcp.h"
 #include "transport/system/thread.h"

@@ -1,4 +1,4 @@
-#include "tools/gateway/connection_socket.h"
+#include "tools/gateway/http/connection_socket.h"
 
 #include <openssl/err.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-#include "tools/gateway/connection.h"
+#include "tools/gateway/http/connection.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include <exception>
 
 #include "nodes/daemon/http/http_message.h"
-#include "tools/gateway/connection_exchange.h"
-#include "tools/gateway/connection_socket.h"
+#include "tools/gateway/http/connection_exchange.h"
+#include "tools/gateway/http/connection_socket.h"
 
 namespace headrace::gateway {
 
