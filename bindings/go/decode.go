@@ -3,9 +3,11 @@ package headrace
 // This file converts the JSON of docs/reference/gateway.md#values to Go's values.
 
 import (
+	"encoding"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
@@ -92,6 +94,10 @@ func unpack(value any, target reflect.Value) error {
 		target.Set(reflect.ValueOf(value))
 		return nil
 	}
+	switch pointer := target.Addr().Interface(); pointer.(type) {
+	case *big.Float, *big.Rat: // The package json reads these types only from strings.
+		return pointer.(encoding.TextUnmarshaler).UnmarshalText([]byte(fmt.Sprint(value)))
+	}
 	list, isList := value.([]any)
 	members, isObject := value.(object)
 	number, isFloat := value.(float64)
@@ -101,7 +107,7 @@ func unpack(value any, target reflect.Value) error {
 	case kind == reflect.Pointer:
 		target.Set(reflect.New(target.Type().Elem()))
 		return unpack(value, target.Elem())
-	case isFloat && target.CanFloat():
+	case isFloat && target.CanFloat() && !target.OverflowFloat(number):
 		target.SetFloat(number)
 		return nil
 	case isList && kind == reflect.Slice:

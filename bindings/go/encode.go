@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
@@ -46,7 +47,13 @@ func encodeValue(value reflect.Value, depth int) (any, error) {
 	case Extension:
 		return object{"$ext": known.Type, "$bytes": append([]byte{}, known.Data...)}, nil
 	case json.Number:
-		return known, nil
+		return encodeJSONNumber(known)
+	case big.Int:
+		return encodeBigInt(&known)
+	case big.Float:
+		return encodeBigFloat(&known)
+	case big.Rat:
+		return encodeExactly(&known, true, &known)
 	}
 	if hasOwnJSON(value) {
 		return encodeOwnJSON(value, depth)

@@ -1,4 +1,5 @@
 // Converts between JavaScript's values and the JSON of docs/reference/gateway.md#values.
+import { types } from "node:util";
 
 const MAX_DEPTH = 200; // The gateway's limit is lower. This limit ends a circular reference.
 const MAX_TEXT = 16_000;
@@ -49,6 +50,7 @@ export function encode(value, depth = 0) {
   if (typeof value !== "object" || value instanceof Promise) {
     throw new TypeError(`cannot encode a value of the type ${value.constructor.name}`);
   }
+  if (types.isBoxedPrimitive(value)) return encode(value.valueOf());
   if (value instanceof ArrayBuffer) return encode(new Uint8Array(value));
   if (value instanceof Uint8Array) return `{"$bytes":"${base64(value)}"}`;
   if (value instanceof Date) return `{"$time":"${value.toISOString()}"}`;

@@ -17,6 +17,7 @@ The handler writes a line to a journal every 20 ms, and takes these parameters:
     tidy         Saves a checkpoint at a stop.
     describe     Returns the job's input with its types. So does any job with a checkpoint.
     resume       Logs a line, saves `echo` in the checkpoint, and requeues the job.
+    number       Returns `echo`, which is the name of a type and a text, as a number of that type.
     follow       Succeeds with a new job for the topic `echo`.
     split, join  Continues with a part for each item of `echo`, and returns the parts' results.
     fail, retry, give_up, cancel, unencodable, crash

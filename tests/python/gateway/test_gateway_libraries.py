@@ -45,6 +45,28 @@ VALUES = {
 }
 TYPED = {name: row[0] for name, row in VALUES.items()}
 
+# The text of a number, and the value that arrives. None means that the library refuses the number.
+DECIMALS = {"19.90": 19.9, "0.0": 0.0, "2e23": 2e23, "9007199254740993.0": 2**53 + 1}
+DECIMALS |= dict.fromkeys(["12345678901234567.89", "1e400", "1e-400", str(2**64 + 1)])
+INTEGERS = {str(2**64 - 1): 2**64 - 1, str(-(2**63)): -(2**63), str(-(2**63) - 1): None}
+NUMBERS = {
+    "node": {"BigInt": INTEGERS, "Number": {"0.1": 0.1}},
+    "go": {
+        "json.Number": DECIMALS | INTEGERS,
+        "json.RawMessage": DECIMALS,
+        "big.Int": INTEGERS,
+        "big.Float": DECIMALS,
+        "big.Rat": {"1/10": 0.1, "4/2": 2, "1/3": None},
+    },
+    "java": {
+        "BigDecimal": DECIMALS | INTEGERS,
+        "BigInteger": INTEGERS,
+        "Float": {"0.1": 0.1},
+        "AtomicLong": {str(2**53 + 1): 2**53 + 1},
+        "subclass": DECIMALS | {"1/3": None},
+    },
+}
+
 PYTHON_TASK = """
 import sys, headrace
 app = headrace.App(sys.argv[1])
@@ -85,6 +107,19 @@ def test_values_reach_a_handler_as_natural_types_and_come_back(language, crew):
     assert seen.pop("types").items() >= types_in(language).items()
     nothing = {"$bytes": ""}
     assert seen == {"payload": nothing, "headers": {"$$from": "é"}, "attempt": 1, "checkpoint": {}}
+
+
+@each_language
+def test_a_number_arrives_unchanged_or_is_refused(language, shop, crew):
+    crew.start(language)
+    for kind, cases in NUMBERS[language].items():
+        for text, wanted in cases.items():
+            job = shop.job(crew.add({"act": "number", "echo": [kind, text]}), wait=60)
+            if wanted is None:
+                assert job["state"] == "ERROR", (kind, text, job["result"])
+                assert job["error"].endswith("send a string instead"), (kind, text)
+            else:
+                assert repr(job["result"]) == repr(wanted), (kind, text, job["error"])
 
 
 @each_language

@@ -3,8 +3,10 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"os"
 	"strings"
 	"time"
@@ -47,6 +49,24 @@ func describe(job *headrace.Job) (any, error) {
 		input: input{job.Params, job.Payload}, Headers: job.Headers, Attempt: &job.Attempt,
 		Checkpoint: job.Checkpoint, Types: typesOf(job.Params),
 	}, nil
+}
+
+func number(kind any, text string) (any, error) {
+	switch kind {
+	case "big.Int":
+		made, _ := new(big.Int).SetString(text, 10)
+		return *made, nil
+	case "big.Float":
+		made, _ := new(big.Float).SetPrec(200).SetString(text)
+		return made, nil
+	case "big.Rat":
+		var made big.Rat
+		err := headrace.Unpack(text, &made)
+		return made, err
+	case "json.RawMessage":
+		return json.RawMessage(text), nil
+	}
+	return json.Number(text), nil
 }
 
 func handle(ctx context.Context, job *headrace.Job) (any, error) {
@@ -107,6 +127,8 @@ func handle(ctx context.Context, job *headrace.Job) (any, error) {
 		return nil, headrace.HandBack(10 * time.Millisecond)
 	case "unencodable":
 		return object{"callback": func() {}}, nil
+	case "number":
+		return number(params.Echo.([]any)[0], params.Echo.([]any)[1].(string))
 	case "follow":
 		next := headrace.NewJob{Topic: params.Echo.(string), Params: object{"from": job.ID}}
 		return headrace.Success{Result: 1, Jobs: []headrace.NewJob{next}}, nil

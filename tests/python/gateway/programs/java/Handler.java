@@ -4,12 +4,15 @@ import headrace.NewJob;
 import headrace.Success;
 import java.io.File;
 import java.io.FileOutputStream;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** foreign_workers.py describes the parameters. */
 class Handler {
@@ -29,6 +32,24 @@ class Handler {
         "attempt", job.attempt(),
         "checkpoint", job.checkpoint(),
         "types", typesOf(job.params()));
+  }
+
+  static Number number(String type, String text) {
+    return switch (type) {
+      case "BigDecimal" -> new BigDecimal(text);
+      case "BigInteger" -> new BigInteger(text);
+      case "Float" -> Float.valueOf(text);
+      case "AtomicLong" -> new AtomicLong(Long.parseLong(text));
+      default ->
+          new AtomicLong() {
+            private static final long serialVersionUID = 1;
+
+            @Override
+            public String toString() {
+              return text;
+            }
+          };
+    };
   }
 
   static Object handle(Job job) throws Exception {
@@ -73,6 +94,8 @@ class Handler {
         throw Failure.handBack(Duration.ofMillis(10));
       case "unencodable":
         return Map.of("callback", new Object());
+      case "number":
+        return number((String) ((List<?>) echo).get(0), (String) ((List<?>) echo).get(1));
       case "follow":
         var next = new NewJob((String) echo).params(Map.of("from", job.id()));
         return new Success(1).jobs(List.of(next));

@@ -45,6 +45,8 @@ export async function handle(job) {
       throw Failure.handBack(10);
     case "unencodable":
       return { callback() {} };
+    case "number":
+      return Object(globalThis[params.echo[0]](params.echo[1]));
     case "follow":
       return new Success({ result: 1, jobs: [{ topic: params.echo, params: { from: id } }] });
     case "split":

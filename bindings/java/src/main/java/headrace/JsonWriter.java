@@ -18,8 +18,10 @@ final class JsonWriter {
 
   private void writeValue(Object value) {
     String separator = "";
-    if (value == null || value instanceof Boolean || value instanceof Number) {
+    if (value == null || value instanceof Boolean) {
       text.append(value);
+    } else if (value instanceof Number number) {
+      text.append(Numbers.exact(number));
     } else if (value instanceof String string) {
       writeString(string);
     } else if (value instanceof Map<?, ?> map) {

@@ -3,7 +3,6 @@ package headrace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.lang.reflect.Array;
-import java.math.BigInteger;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZonedDateTime;
@@ -32,7 +31,7 @@ final class Values {
     if (depth > MAX_DEPTH) {
       throw new IllegalArgumentException("cannot encode a circular or too deeply nested value");
     }
-    if (value instanceof Number number) return encodeNumber(number);
+    if (value instanceof Number number) return encodeNumber(Numbers.exact(number));
     if (value instanceof byte[] bytes) return Map.of("$bytes", base64(bytes));
     if (value instanceof Extension extension) {
       return Map.of("$ext", extension.type(), "$bytes", base64(extension.data()));
@@ -56,10 +55,6 @@ final class Values {
   }
 
   private static Object encodeNumber(Number number) {
-    if (number instanceof BigInteger it && it.bitLength() > (it.signum() < 0 ? 63 : 64)) {
-      throw new IllegalArgumentException(
-          "cannot encode " + it + ": the limit is 64 bits; send a string instead");
-    }
     double real = number.doubleValue();
     if (Double.isFinite(real)) return number;
     return Map.of("$float", Double.isNaN(real) ? "nan" : real > 0 ? "inf" : "-inf");
