@@ -1,4 +1,6 @@
 // The program of a handler's thread, which runs one job at a time. threads.js is the other end.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { inspect } from "node:util";
 import { parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { Job } from "./job.js";
 import { Notes } from "./notes.js";
@@ -7,12 +9,15 @@ import { HANDED_BACK, outcomeOfError, outcomeOfResult } from "./outcomes.js";
 const NOTES_PER_SECOND = 100;
 
 const { handle } = await import(workerData);
+const origins = new AsyncLocalStorage(); // Holds the Link of the run that began a piece of work.
 let current;
 
 /** Carries the messages of one run. */
 class Link {
   controllers = { stop: new AbortController(), softTimeLimit: new AbortController() };
   calls = new Map();
+  jobId;
+  hasEnded = false;
   #lastCall = 0;
   #notes = new Notes();
   #second = { began: 0, notes: 0 };
@@ -56,16 +61,19 @@ class Link {
 async function outcomeOf(line, link) {
   try {
     const job = new Job(line, link);
+    link.jobId = job.id;
     return job.signal.aborted ? HANDED_BACK : outcomeOfResult(await handle(job));
   } catch (error) {
     return outcomeOfError(error);
+  } finally {
+    link.hasEnded = true;
   }
 }
 
 function receive({ delivery, type, value, call, error }) {
   if (type === "job") {
     const link = (current = new Link(delivery));
-    outcomeOf(value, link).then((outcome) => link.tell("outcome", outcome));
+    origins.run(link, outcomeOf, value, link).then((outcome) => link.tell("outcome", outcome));
   } else if (delivery !== current.delivery) {
     // The message is for a run that has ended.
   } else if (type === "answer") {
@@ -74,8 +82,21 @@ function receive({ delivery, type, value, call, error }) {
     if (error === undefined) resolve(value);
     else reject(new Error(error));
   } else {
-    current.controllers[type].abort(new Error(value));
+    origins.run(current, () => current.controllers[type].abort(new Error(value)));
   }
 }
 
+/** Node.js also calls this function for an unhandled rejection. */
+function onUncaught(error, kind) {
+  const link = origins.getStore();
+  if (link && !link.hasEnded) throw error; // Ends the thread, which fails the job.
+  const subject = link
+    ? `job ${link.jobId}: unhandled error after the handler has returned (is an await missing?)`
+    : "unhandled error in a handler's thread, from no known job";
+  const message = `${subject}: ${inspect(error)}`;
+  const isException = kind !== "unhandledRejection";
+  parentPort.postMessage({ type: "strayError", value: { message, isException } });
+}
+
+process.on("uncaughtException", onUncaught);
 parentPort.on("message", receive);

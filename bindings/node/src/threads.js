@@ -11,8 +11,10 @@ class Thread {
   #run;
   #resolve;
   #outcome;
+  #log;
 
-  constructor(handler) {
+  constructor(handler, log) {
+    this.#log = log;
     this.#worker = new Worker(PROGRAM, { workerData: handler });
     this.#worker.on("message", (message) => this.#receive(message));
     this.#worker.on("error", (error) => {
@@ -41,7 +43,7 @@ class Thread {
     this.#run = undefined;
     clearTimeout(timer);
     // A stopped handler may have left work behind, such as the loser of a Promise.race().
-    if (run.stopReason) await this.end();
+    if (run.stopReason || !this.isUsable) await this.end();
     return outcome;
   }
 
@@ -54,7 +56,16 @@ class Thread {
     this.#worker.postMessage({ delivery: run.delivery, ...message });
   }
 
+  /** An exception can leave the module's state broken, so the thread takes no further job. */
+  #noteStrayError({ message, isException }) {
+    this.#log(message);
+    if (!isException) return;
+    this.isUsable = false;
+    if (!this.#run) this.end();
+  }
+
   #receive({ delivery, type, value, call }) {
+    if (type === "strayError") return this.#noteStrayError(value);
     const run = this.#run;
     if (delivery !== run?.delivery) return;
     if (type === "outcome") this.#resolve(value);
@@ -71,11 +82,13 @@ class Thread {
 /** The slots of a worker. A thread starts when it is first needed, and is then reused. */
 export class Threads {
   #handler;
+  #log;
   #freeSlots;
   #idle = [];
   #waiting = new Set();
 
-  constructor(handler, parallel) {
+  constructor(handler, parallel, log) {
+    this.#log = log;
     this.#handler = handler;
     this.#freeSlots = parallel;
   }
@@ -87,7 +100,7 @@ export class Threads {
       if (!run.mayStart()) return undefined;
       let thread = this.#idle.pop();
       while (thread && !thread.isUsable) thread = this.#idle.pop();
-      thread ??= new Thread(this.#handler);
+      thread ??= new Thread(this.#handler, this.#log);
       const outcome = await thread.work(run);
       this.#idle.push(thread);
       return outcome;

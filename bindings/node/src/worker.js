@@ -41,7 +41,7 @@ class Worker {
     this.http = http;
     this.log = options.log ?? ((message) => console.error(`headrace: ${message}`));
     this.#request = { topics, parallel, label, heartbeats: true, soft_time_limit: true };
-    this.#threads = new Threads(handler, parallel);
+    this.#threads = new Threads(handler, parallel, this.log);
     this.#grace = options.grace ?? 30_000;
     this.#onConnect = options.onConnect;
   }

@@ -8,6 +8,7 @@ an error, the program prints "refused STATUS", "failed STATE" or "late", and the
 The handler writes a line to a journal every 20 ms, and takes these parameters:
 
     ticks   The number of lines. Crew.release() ends the job earlier.
+    yields  In Node.js, the event loop runs between the lines.
     size    The result is a string of this length. By default, the result has `echo` and the
             length of the payload.
     act     One of these words.
@@ -20,6 +21,8 @@ The handler writes a line to a journal every 20 ms, and takes these parameters:
     number       Returns `echo`, which is the name of a type and a text, as a number of that type.
     follow       Succeeds with a new job for the topic `echo`.
     split, join  Continues with a part for each item of `echo`, and returns the parts' results.
+    stray        Node.js only. Begins work that fails in the way `echo`, when the file
+                 JOURNAL.stray exists. With `waits`, the handler never returns.
     fail, retry, give_up, cancel, unencodable, crash
 """
 

@@ -149,6 +149,30 @@ def test_a_handler_ends_in_each_outcome(language, shop, crew):
         assert (job["state"], job["error"], len(crew.runs(job["id"]))) == (state, "out of paper", 1)
 
 
+@pytest.mark.parametrize("way", ["rejection", "exception"])
+class TestUnhandledErrorsInNode:
+    @pytest.mark.parametrize("slot", ["busy", "idle"])
+    def test_a_late_error_is_logged_with_its_job_and_fails_no_other(self, way, slot, crew):
+        worker = crew.start("node")
+        crew.result(first := crew.add({"act": "stray", "echo": way}))
+        second = crew.begin({"yields": True}) if slot == "busy" else None
+        crew.release("stray")
+        worker.wait_for_log(f"job {first}: unhandled error after the handler has returned")
+        worker.wait_for_log("out of stamps")
+        if second:
+            crew.release(second)
+            crew.result(second)
+        crew.result(crew.add())
+
+    def test_an_error_of_the_running_job_fails_that_job(self, way, shop, crew):
+        crew.start("node")
+        crew.release("stray")
+        params = {"act": "stray", "echo": way, "waits": True}
+        job = shop.job(crew.add(params, max_attempts=1), wait=60)
+        assert (job["state"], job["error"]) == ("GIVEN_UP", "Error: out of stamps")
+        crew.result(crew.add())
+
+
 @each_language
 def test_a_requeued_job_has_its_checkpoint_and_log(language, shop, crew):
     crew.start(language)

@@ -1,5 +1,6 @@
 // foreign_workers.py describes the parameters.
 import { appendFileSync, existsSync } from "node:fs";
+import { setImmediate } from "node:timers/promises";
 import { Failure, Success } from "headrace";
 
 export const topics = [process.env.TOPIC];
@@ -13,6 +14,18 @@ function describe({ params, payload, headers, attempt, checkpoint }) {
   return { params, payload, headers, attempt, checkpoint, types: typesOf(params) };
 }
 
+function failLater(way) {
+  const fail = () => {
+    throw new Error("out of stamps");
+  };
+  const timer = setInterval(() => {
+    if (!existsSync(`${process.env.JOURNAL}.stray`)) return;
+    clearInterval(timer);
+    if (way === "rejection") setImmediate().then(fail);
+    else fail();
+  }, 20);
+}
+
 export async function handle(job) {
   const { id, delivery, topic, params } = job;
   if (job.checkpoint.saved) return describe(job);
@@ -21,6 +34,7 @@ export async function handle(job) {
     if (existsSync(`${process.env.JOURNAL}.${id}`)) break;
     if (params.act === "notice" && job.softTimeLimit.aborted) return "late";
     if (params.act === "tidy" && job.signal.aborted) return job.saveCheckpoint({ saved: true });
+    if (params.yields) await setImmediate();
     const end = Date.now() + 20;
     if (params.act === "spin") while (Date.now() < end) job.progress(tick, 1000);
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
@@ -45,6 +59,9 @@ export async function handle(job) {
       throw Failure.handBack(10);
     case "unencodable":
       return { callback() {} };
+    case "stray":
+      failLater(params.echo);
+      return params.waits && new Promise(() => {});
     case "number":
       return Object(globalThis[params.echo[0]](params.echo[1]));
     case "follow":
