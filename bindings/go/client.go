@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,6 +49,9 @@ type NewJob struct {
 	Options map[string]any
 	// IdempotencyKey makes a later call of Add with the same job safe. The default is random.
 	IdempotencyKey string
+	// NoIdempotencyKey sends no key, so the gateway can use another store. Add then repeats the
+	// request only if the add has certainly not happened. Any doubt gives ErrOutcomeUnknown.
+	NoIdempotencyKey bool
 }
 
 // AddedJob is the answer to an add.
@@ -59,14 +64,17 @@ type AddedJob struct {
 // ends, or for 60 s if the context has no deadline. A refusal is a *GatewayError.
 func (c *Client) Add(ctx context.Context, job NewJob) (AddedJob, error) {
 	key := job.IdempotencyKey
-	if key == "" {
+	if job.NoIdempotencyKey && key != "" {
+		return AddedJob{}, errors.New("invalid job: set IdempotencyKey or NoIdempotencyKey, not both")
+	}
+	if key == "" && !job.NoIdempotencyKey {
 		random := make([]byte, 16)
 		if _, err := rand.Read(random); err != nil {
 			return AddedJob{}, err
 		}
 		key = hex.EncodeToString(random)
 	}
-	if !printableASCII.MatchString(key) {
+	if key != "" && !printableASCII.MatchString(key) {
 		return AddedJob{}, fmt.Errorf("invalid idempotency key %q: use printable ASCII", key)
 	}
 	body, err := encodeJob(job)
@@ -78,11 +86,37 @@ func (c *Client) Add(ctx context.Context, job NewJob) (AddedJob, error) {
 		ctx, cancel = context.WithTimeout(ctx, addTimeout)
 		defer cancel()
 	}
+	if job.NoIdempotencyKey {
+		return c.addWithoutKey(ctx, request{path: "/v1/jobs", body: body, silence: callSilence})
+	}
 	late := "the add is not confirmed, but may have happened; " +
 		"repeat the add with the idempotency key '" + key + "'"
 	var added AddedJob
 	err = c.repeat(ctx, request{"/v1/jobs", body, key, callSilence}, &added, late)
 	return added, err
+}
+
+func (c *Client) addWithoutKey(ctx context.Context, r request) (added AddedJob, err error) {
+	for tries := 0; ; tries++ {
+		var hasConnected atomic.Bool
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { hasConnected.Store(true) }}
+		if err = c.call(httptrace.WithClientTrace(ctx, trace), r, &added); err == nil {
+			return added, nil
+		}
+		answer := &GatewayError{}
+		isAnswer := errors.As(err, &answer)
+		switch {
+		case !hasConnected.Load() || answer.Status == 429 || answer.Status == 503:
+		case isAnswer && answer.Status < 500:
+			return AddedJob{}, err
+		default:
+			return AddedJob{}, fmt.Errorf("%w (%v); look for the job before you repeat an add "+
+				"without an idempotency key", ErrOutcomeUnknown, err)
+		}
+		if !sleep(ctx, retryAfter(err, backoff(tries))) {
+			return AddedJob{}, fmt.Errorf("the job was not added: %w (last error: %v)", ctx.Err(), err)
+		}
+	}
 }
 
 // Result waits for a job's result. The error is a *JobFailedError or a *GatewayError, or wraps

@@ -9,6 +9,10 @@ import (
 	"time"
 )
 
+// ErrOutcomeUnknown says that an add without an idempotency key may have happened, so a repeat can
+// add a second job. Test for this error with errors.Is.
+var ErrOutcomeUnknown = errors.New("the add may have happened")
+
 // GatewayError is an answer with another status than 200.
 type GatewayError struct {
 	Status  int

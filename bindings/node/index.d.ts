@@ -37,8 +37,14 @@ export class Client {
    * Adds (enqueues) a job. The request is repeated after temporary failures until `timeout` (60 s
    * by default), and a random `idempotencyKey` makes that safe unless you give your own key.
    * Rejects with a TypeError for an invalid value, a GatewayError or a TimeoutError.
+   *
+   * `idempotencyKey: false` sends no key, so the gateway can use another store. The request is then
+   * repeated only if the add has certainly not happened. Any doubt gives an OutcomeUnknownError.
    */
-  add(job: NewJob, options?: { idempotencyKey?: string; timeout?: number }): Promise<AddedJob>;
+  add(
+    job: NewJob,
+    options?: { idempotencyKey?: string | false; timeout?: number },
+  ): Promise<AddedJob>;
 
   /**
    * Waits for a job's result, by default without a limit. Rejects with a JobFailedError, a
@@ -61,6 +67,9 @@ export class JobFailedError extends Error {
 }
 
 export class TimeoutError extends Error {}
+
+/** An add without an idempotency key may have happened, so a repeat can add a second job. */
+export class OutcomeUnknownError extends Error {}
 
 export interface WorkerOptions {
   /** The URL or path of a module that exports `topics` and `handle`. */

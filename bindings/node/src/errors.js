@@ -31,6 +31,15 @@ export class TimeoutError extends Error {
   name = "TimeoutError";
 }
 
+export class OutcomeUnknownError extends Error {
+  name = "OutcomeUnknownError";
+
+  constructor(cause) {
+    const advice = "look for the job before you repeat an add without an idempotency key";
+    super(`the add may have happened (${cause.message}); ${advice}`, { cause });
+  }
+}
+
 /** Whether a repeat of the request would get the same answer. */
 export function isRefusal(error) {
   return error instanceof GatewayError && error.status < 500 && ![408, 429].includes(error.status);

@@ -32,9 +32,10 @@ export class Http {
 
   /**
    * Returns the response if its status is 200. A request with a body is a POST. The request and
-   * the response fail after `silence` milliseconds without any bytes.
+   * the response fail after `silence` milliseconds without any bytes. `onConnect` is called
+   * as soon as the request can reach the gateway.
    */
-  async open(path, { body, headers, silence, signal }) {
+  async open(path, { body, headers, silence, signal, onConnect }) {
     const timeout = Math.ceil(silence + (body?.length ?? 0) / SLOWEST_UPLOAD);
     const request = this.#protocol.request(this.#url + path, {
       method: body === undefined ? "GET" : "POST",
@@ -43,6 +44,12 @@ export class Http {
       timeout,
       signal,
     });
+    if (onConnect) {
+      request.on("socket", (socket) => {
+        if (socket.pending) socket.once("connect", onConnect);
+        else onConnect();
+      });
+    }
     let response;
     request.on("timeout", () => {
       (response ?? request).destroy(new Error(`the gateway was silent for ${timeout} ms`));

@@ -4,6 +4,8 @@ Each language has the same program in programs/. With the argument `work`, the p
 whose grace period is MILLISECONDS. With `add`, the program adds a job, prints the ID, and waits for
 MILLISECONDS. The program then adds a job with the result and its types, and prints that ID. After
 an error, the program prints "refused STATUS", "failed STATE" or "late", and the message.
+With `keyless`, the program adds a job without an idempotency key within MILLISECONDS, and prints
+the ID. An unknown outcome prints "unknown" and the message.
 
 The handler writes a line to a journal every 20 ms, and takes these parameters:
 

@@ -303,6 +303,36 @@ def test_an_add_is_repeated_with_one_key_and_honours_retry_after(language, crew)
     assert times[1] - times[0] > 1.9
 
 
+@each_language
+@pytest.mark.parametrize("statuses", [[429, 503, 504], [502], [403]], ids=str)
+def test_an_add_without_a_key_is_repeated_only_if_it_has_not_happened(language, statuses, crew):
+    with server_with_statuses([*statuses, 400]) as (url, requests):
+        line = crew.launch(language, "keyless", GATEWAY=url).line()
+    assert line.startswith("refused 403" if statuses == [403] else "unknown the add may have")
+    assert f"status {statuses[-1]}" in line
+    assert [key for _, key in requests] == [None] * len(statuses)
+
+
+@each_language
+def test_an_add_without_a_key_reports_a_lost_answer(language, shop, crew, link):
+    link.lose_once = [b'"existed"']
+    assert crew.launch(language, "keyless", GATEWAY=link.url).line().startswith("unknown ")
+    second = crew.launch(language, "keyless").line()
+    with shop.work(crew.topic) as stream:
+        for is_second in False, True:
+            assert ((line := stream.next())["id"] == second) == is_second
+            shop.report(line, outcome="succeeded")
+
+
+@each_language
+def test_an_add_without_a_key_is_repeated_after_a_failed_connect(language, crew):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        line = crew.launch(language, "keyless", GATEWAY=url, MILLISECONDS=1500).line()
+    assert line.startswith("late the job was not added")
+
+
 @pytest.mark.long
 @languages()
 @pytest.mark.parametrize("parallel", [1, 32])

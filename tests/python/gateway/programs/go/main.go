@@ -55,16 +55,25 @@ func add(client *headrace.Client, limit time.Duration) error {
 	return err
 }
 
+func keyless(client *headrace.Client, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	added, err := client.Add(ctx, headrace.NewJob{Topic: os.Getenv("TOPIC"), NoIdempotencyKey: true})
+	if err == nil {
+		fmt.Println(added.ID)
+	}
+	return err
+}
+
 func main() {
 	client, err := headrace.NewClient(os.Getenv("GATEWAY"), os.Getenv("TOKEN"))
 	if err != nil {
 		log.Fatal(err)
 	}
 	limit, _ := time.ParseDuration(os.Getenv("MILLISECONDS") + "ms")
-	mode := add
-	if os.Args[1] == "work" {
-		mode = work
-	}
+	mode := map[string]func(*headrace.Client, time.Duration) error{
+		"work": work, "add": add, "keyless": keyless,
+	}[os.Args[1]]
 	var refusal *headrace.GatewayError
 	var failure *headrace.JobFailedError
 	switch err := mode(client, limit); {
@@ -76,6 +85,8 @@ func main() {
 		fmt.Println("failed", failure.State, err)
 	case errors.Is(err, context.DeadlineExceeded):
 		fmt.Println("late", err)
+	case errors.Is(err, headrace.ErrOutcomeUnknown):
+		fmt.Println("unknown", err)
 	default:
 		panic(err)
 	}

@@ -2,6 +2,7 @@ import headrace.Client;
 import headrace.GatewayException;
 import headrace.JobFailedException;
 import headrace.NewJob;
+import headrace.OutcomeUnknownException;
 import headrace.Worker;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,16 +39,23 @@ class Main {
     System.out.println(client.add(new NewJob(TOPIC).params(back)).id());
   }
 
+  static void keyless(Client client) throws Exception {
+    System.out.println(client.add(new NewJob(TOPIC).noIdempotencyKey(), LIMIT).id());
+  }
+
   public static void main(String[] args) throws Exception {
     var client = new Client(System.getenv("GATEWAY"), System.getenv("TOKEN"));
     try {
       if (args[0].equals("work")) work(client);
+      else if (args[0].equals("keyless")) keyless(client);
       else add(client);
       return;
     } catch (GatewayException error) {
       System.out.println("refused " + error.status() + " " + error.getMessage());
     } catch (JobFailedException error) {
       System.out.println("failed " + error.state() + " " + error.getMessage());
+    } catch (OutcomeUnknownException error) {
+      System.out.println("unknown " + error.getMessage());
     } catch (TimeoutException error) {
       System.out.println("late " + error.getMessage());
     }

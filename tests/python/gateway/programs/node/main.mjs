@@ -1,5 +1,6 @@
 // foreign_workers.py describes this program.
 import { Client, GatewayError, JobFailedError, TimeoutError, runWorker } from "headrace";
+import { OutcomeUnknownError } from "headrace";
 import { typesOf } from "./handler.mjs";
 
 const { GATEWAY, TOKEN, TOPIC, PARALLEL, LABEL, MILLISECONDS } = process.env;
@@ -33,12 +34,18 @@ async function add() {
   console.log((await client.add({ topic: TOPIC, params: { result, types: typesOf(result) } })).id);
 }
 
+async function keyless() {
+  const options = { idempotencyKey: false, timeout: Number(MILLISECONDS) };
+  console.log((await client.add({ topic: TOPIC }, options)).id);
+}
+
 try {
-  await (process.argv[2] === "work" ? work() : add());
+  await { work, add, keyless }[process.argv[2]]();
 } catch (error) {
   if (error instanceof GatewayError) console.log("refused", error.status, error.message);
   else if (error instanceof JobFailedError) console.log("failed", error.state, error.message);
   else if (error instanceof TimeoutError) console.log("late", error.message);
+  else if (error instanceof OutcomeUnknownError) console.log("unknown", error.message);
   else throw error;
   process.exitCode = 1;
 }

@@ -3,7 +3,9 @@ package headrace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.URLEncoder;
+import java.net.http.HttpConnectTimeoutException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.UUID;
@@ -31,11 +33,14 @@ public final class Client {
   public AddedJob add(NewJob job, Duration timeout)
       throws GatewayException, TimeoutException, InterruptedException {
     String key = job.idempotencyKey == null ? UUID.randomUUID().toString() : job.idempotencyKey;
+    if (!job.sendsKey) key = null;
     String body = JsonWriter.write(job.fields);
     var request = new Http.Request("/v1/jobs", body, key, Http.CALL_SILENCE, deadline(timeout));
     String late =
-        "the add is not confirmed after %d ms, but may have happened; "
-            + "repeat the add with the idempotency key '%s'";
+        key == null
+            ? "the job was not added within %d ms"
+            : "the add is not confirmed after %d ms, but may have happened; "
+                + "repeat the add with the idempotency key '%s'";
     var added = repeat(request, late.formatted(millis(timeout), key));
     return new AddedJob((String) added.get("id"), Boolean.TRUE.equals(added.get("existed")));
   }
@@ -64,6 +69,17 @@ public final class Client {
     return Http.now() + millis(timeout);
   }
 
+  /** Throws unless an add without an idempotency key may be repeated after this error. */
+  private static void requireSafeRepeat(IOException error)
+      throws GatewayException, OutcomeUnknownException {
+    if (error instanceof ConnectException || error instanceof HttpConnectTimeoutException) return;
+    if (error instanceof GatewayException answer) {
+      if (answer.status() == 429 || answer.status() == 503) return;
+      if (answer.status() < 500) throw answer;
+    }
+    throw new OutcomeUnknownException(error);
+  }
+
   /** Makes a request until the gateway answers or refuses. `late` describes a timeout. */
   private Map<String, Object> repeat(Http.Request request, String late)
       throws GatewayException, TimeoutException, InterruptedException {
@@ -72,6 +88,7 @@ public final class Client {
       try {
         return http.call(request);
       } catch (IOException error) {
+        if (request.body() != null && request.idempotencyKey() == null) requireSafeRepeat(error);
         if (GatewayException.isRefusal(error)) throw (GatewayException) error;
         long left = request.deadline() - Http.now();
         if (left <= 1) break;

@@ -11,6 +11,7 @@ import java.util.Map;
 public final class NewJob {
   final Map<String, Object> fields = new LinkedHashMap<>();
   String idempotencyKey;
+  boolean sendsKey = true;
 
   public NewJob(String topic) {
     fields.put("topic", topic);
@@ -45,6 +46,16 @@ public final class NewJob {
           "invalid idempotency key '" + key + "': use printable ASCII");
     }
     idempotencyKey = key;
+    sendsKey = true;
+    return this;
+  }
+
+  /**
+   * Sends no key, so the gateway can use another store. The request is then repeated only if the
+   * add has certainly not happened. Any doubt gives an OutcomeUnknownException.
+   */
+  public NewJob noIdempotencyKey() {
+    sendsKey = false;
     return this;
   }
 
