@@ -60,7 +60,7 @@ func (r *run) execute(line *line) {
 }
 
 // work returns the handler's outcome, or nil if the run may not start.
-func (r *run) work(line *line) (outcome object) {
+func (r *run) work(line *line) object {
 	// A run that the gateway has forgotten still has its slot here, so a job may have to wait.
 	select {
 	case r.session.slots <- struct{}{}:
@@ -71,12 +71,27 @@ func (r *run) work(line *line) (outcome object) {
 	if r.checkDeadline(0); r.ctx.Err() != nil || r.session.isClosing.Load() {
 		return nil
 	}
-	defer func() {
-		if cause := recover(); cause != nil {
-			outcome = endedAs("failed", cause)
-			outcome["traceback"] = printable(string(debug.Stack()))
-		}
+	// The handler has a goroutine of its own, because nothing can recover from runtime.Goexit.
+	ended := make(chan object)
+	go func() {
+		var outcome object
+		defer func() {
+			if outcome == nil {
+				cause := recover()
+				if cause == nil {
+					cause = "the handler has called runtime.Goexit or panic(nil); return an error instead"
+				}
+				outcome = endedAs("failed", cause)
+				outcome["traceback"] = printable(string(debug.Stack()))
+			}
+			ended <- outcome
+		}()
+		outcome = r.handle(line)
 	}()
+	return <-ended
+}
+
+func (r *run) handle(line *line) object {
 	job, err := newJob(line, r)
 	if err != nil {
 		return endedAs("cancelled", "the job cannot be decoded: "+err.Error())

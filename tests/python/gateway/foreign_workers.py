@@ -25,6 +25,7 @@ The handler writes a line to a journal every 20 ms, and takes these parameters:
     split, join  Continues with a part for each item of `echo`, and returns the parts' results.
     stray        Node.js only. Begins work that fails in the way `echo`, when the file
                  JOURNAL.stray exists. With `waits`, the handler never returns.
+    goexit       Go only. Calls runtime.Goexit().
     fail, retry, give_up, cancel, unencodable, crash
 """
 

@@ -149,6 +149,14 @@ def test_a_handler_ends_in_each_outcome(language, shop, crew):
         assert (job["state"], job["error"], len(crew.runs(job["id"]))) == (state, "out of paper", 1)
 
 
+@pytest.mark.regular
+def test_goexit_fails_the_attempt(shop, crew):
+    crew.start("go")
+    job = shop.job(crew.add({"act": "goexit"}, max_attempts=1), wait=60)
+    assert job["state"] == "GIVEN_UP" and "runtime.Goexit" in job["error"]
+    crew.result(crew.add())
+
+
 @pytest.mark.parametrize("way", ["rejection", "exception"])
 class TestUnhandledErrorsInNode:
     @pytest.mark.parametrize("slot", ["busy", "idle"])

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"runtime"
 	"strings"
 	"time"
 
@@ -108,6 +109,8 @@ func handle(ctx context.Context, job *headrace.Job) (any, error) {
 		return describe(job)
 	case "crash":
 		os.Exit(1)
+	case "goexit":
+		runtime.Goexit()
 	case "fail":
 		panic("out of paper")
 	case "retry":
