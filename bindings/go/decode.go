@@ -159,7 +159,9 @@ func unpackStruct(members object, target reflect.Value) error {
 			continue
 		}
 		place, err := target.FieldByIndexErr(field.index)
-		if err == nil {
+		if err == nil && field.isQuoted {
+			err = unpackQuoted(member, place)
+		} else if err == nil {
 			err = unpack(member, place)
 		}
 		if err != nil {

@@ -162,9 +162,15 @@ func membersOf(value reflect.Value) (map[string]reflect.Value, error) {
 	if value.Kind() == reflect.Struct {
 		for name, field := range fieldsOf(value.Type()) {
 			member, err := value.FieldByIndexErr(field.index) // Fails below a nil pointer.
-			if err == nil && !(field.omitsEmpty && isEmpty(member)) {
-				members[name] = member
+			if err != nil || (field.omitsEmpty && isEmpty(member)) {
+				continue
 			}
+			if field.isQuoted {
+				if member, err = quote(member); err != nil {
+					return nil, err
+				}
+			}
+			members[name] = member
 		}
 		return members, nil
 	}

@@ -26,6 +26,7 @@ The handler writes a line to a journal every 20 ms, and takes these parameters:
     stray        Node.js only. Begins work that fails in the way `echo`, when the file
                  JOURNAL.stray exists. With `waits`, the handler never returns.
     goexit       Go only. Calls runtime.Goexit().
+    quoted       Go only. Unpacks `echo` with the tag option "string", and adds 1 to `id`.
     fail, retry, give_up, cancel, unencodable, crash
 """
 

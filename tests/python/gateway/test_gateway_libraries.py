@@ -157,6 +157,16 @@ def test_goexit_fails_the_attempt(shop, crew):
     crew.result(crew.add())
 
 
+@pytest.mark.regular
+def test_go_follows_the_tag_option_string(shop, crew):
+    crew.start("go")
+    order = {"id": str(2**53), "paid": "true", "note": '"é"', "tax": None}
+    seen = crew.result(crew.add({"act": "quoted", "echo": order}))
+    assert seen == order | {"id": str(2**53 + 1)}
+    job = shop.job(crew.add({"act": "quoted", "echo": {"id": 7}}, max_attempts=1), wait=60)
+    assert 'key "id": cannot unpack int64' in job["error"]
+
+
 @pytest.mark.parametrize("way", ["rejection", "exception"])
 class TestUnhandledErrorsInNode:
     @pytest.mark.parametrize("slot", ["busy", "idle"])

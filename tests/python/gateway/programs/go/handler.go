@@ -109,6 +109,16 @@ func handle(ctx context.Context, job *headrace.Job) (any, error) {
 		return describe(job)
 	case "crash":
 		os.Exit(1)
+	case "quoted":
+		var order struct {
+			ID   int64    `json:"id,string"`
+			Paid *bool    `json:"paid,omitempty,string"`
+			Note string   `json:"note,string"`
+			Tax  *float64 `json:"tax,string"`
+		}
+		err := headrace.Unpack(params.Echo, &order)
+		order.ID++
+		return order, err
 	case "goexit":
 		runtime.Goexit()
 	case "fail":
