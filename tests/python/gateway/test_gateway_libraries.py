@@ -351,6 +351,19 @@ def test_an_add_without_a_key_is_repeated_after_a_failed_connect(language, crew)
     assert line.startswith("late the job was not added")
 
 
+@each_language
+def test_an_add_without_a_key_reports_a_timeout_after_the_request_as_unknown(language, crew):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        producer = crew.launch(language, "keyless", GATEWAY=url, MILLISECONDS=2000)
+        line = producer.line()
+        producer.wait()
+        silent.setblocking(False)
+        # On a slow machine, the time may run out before the request is sent.
+        with contextlib.suppress(BlockingIOError), silent.accept()[0] as connection:
+            assert line.startswith("unknown ") or not connection.recv(1)
+
+
 @pytest.mark.long
 @languages()
 @pytest.mark.parametrize("parallel", [1, 32])
