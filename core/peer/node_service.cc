@@ -45,7 +45,13 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& cal
                     .admitted_users = config.admitted_users,
                     .stated_level = kProtocolLevel};
   parts.router.routing().describe_owner(call.set, greeting);
-  if (call.asks_for_stores) describe_other_owners(parts.router, greeting);
+  if (call.asks_for_stores) {
+    describe_other_owners(parts.router, greeting);
+    // A set takes over the IDs of its hosts, so a host is no store of its own any more.
+    const auto& owners = parts.node.owners;
+    greeting.set_is_gone |= greeting.owner_is_set && !call.set.is_zero() &&
+                            !owners.is_set(call.set) && !owners.is_outside_sets(call.set);
+  }
   parts.revocations.tell_client(call.revocations, greeting);
   return greeting;
 }

@@ -68,7 +68,7 @@ Result<ClientPtr> KeyOwner::find_client() {
   auto found = search();
   if (!found && last_search_ && found.error().code == Code::kUnreachable)
     log_(LogCode::warning("gateway.key_store_unreachable"),
-         "the gateway refuses a request if " + found.error().message);
+         "the gateway answers 503 while this holds: " + found.error().message);
   last_search_ = found.map([](const ClientPtr&) {});
   searched_at_ = runtime::mono_now();
   return found;

@@ -3,7 +3,8 @@
 // A store knows only its own IDs, so a repeat must not follow the token's client to another store.
 // That store is `--owner`, or else the owner of the first node. Nodes keep their owner through
 // outages, so the first node's answer counts whenever there is one. While the first node is silent,
-// another store takes over only if the previous store has retired or been forgotten.
+// another store takes over only if the previous store has retired, has been forgotten or has
+// become a host of a replica set.
 //
 // Orders and unique keys hold within one store. So once the gateway has had a key, the other adds
 // return to that store too, when the store returns. Any thread.

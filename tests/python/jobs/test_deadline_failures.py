@@ -2,12 +2,13 @@
 
 import json
 import queue
+import sys
 import threading
 import time
 
 import headrace
 import pytest
-from processes import DEADLINE, Daemon, Program, run
+from processes import DEADLINE, Daemon, Process, run
 from waiting import first_that, wait_for
 
 
@@ -22,8 +23,11 @@ def test_a_missed_deadline_raises_one_alarm_and_is_listed_as_failed(tmp_path):
         stopped = node.jobs.add("stopped", deadline="1h")
         node.jobs.stop(stopped.id)
         plain = node.jobs.add("plain", deadline=0.05)
-        parts = [{"topic": "part"}, {"topic": "middle", "parts": [{"topic": "part"}]}]
-        root = node.jobs.add_workflow({"topic": "root", "deadline": 0.05, "parts": parts})
+        part = headrace.WorkflowSpec({"topic": "part"})
+        parts = [part, headrace.WorkflowSpec({"topic": "middle"}, [part])]
+        root = node.jobs.add_workflow(
+            headrace.WorkflowSpec({"topic": "root", "deadline": 0.05}, parts)
+        )
         wait_for(lambda: node.jobs.count(state="STOPPED") == 6)
         assert plain.info().error == "its deadline has passed"
         assert root.info().error == "the deadline of its workflow has passed"
@@ -73,7 +77,8 @@ def test_a_handler_that_ignores_its_deadline_is_named_with_the_command_that_kill
             "import time, headrace\napp = headrace.App('shop')\n"
             "@app.task\ndef hang(seconds: float) -> None: time.sleep(seconds)\n"
         )
-        with Program("worker", "hanging:app", "--processes", 1, *node, cwd=tmp_path) as worker:
+        program = sys.executable, "-m", "headrace", "worker", "hanging:app", "--processes", "1"
+        with Process([*program, *node], cwd=tmp_path) as worker:
             client.jobs.add("shop.hang", {"seconds": 0}).result(DEADLINE)
             job = client.jobs.add("shop.hang", {"seconds": 3600}, deadline=4)
             command = f"headrace job stop {job.id} --kill-after 0"

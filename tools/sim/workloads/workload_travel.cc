@@ -107,7 +107,7 @@ void World::repeat_some_add() {
   job.id = tracked.id;
   at.request(call::AddJobs{true, {job}}, [this, id = *job.id](const Result<Answer>& answer) {
     // The answer of a set does not count the repeats.
-    if (answer ? set_ || std::get<Added>(*answer).repeats == 1
+    if (answer ? set_ || std::get<Added>(*answer).is_repeat(0)
                : answer.error().code != Code::kInvalid)
       return;
     ledger_.broken(Check::kAnswers, "the repeated add of " + id.hex() + " is not the same job");

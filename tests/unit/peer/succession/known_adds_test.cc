@@ -44,7 +44,7 @@ TEST_CASE_METHOD(DissolvedSet, "Each former host knows the IDs of the set's jobs
   TestPeer& at = GENERATE(false, true) ? host : other;
   if (GENERATE(false, true)) start_again(at);
   NewJob job = job_under_id(GENERATE(1U, 2U));
-  CHECK(call_at(at, call::AddJobs{true, {job}}).value().repeats == 1);
+  CHECK(call_at(at, call::AddJobs{true, {job}}).value().repeats.size() == 1);
   job.topic = "different";
   const auto different = call_at(at, call::AddJobs{true, {job}});
   REQUIRE(!different);
@@ -86,7 +86,7 @@ TEST_CASE("A retiring node gives its successor more IDs than one call holds") {
   REQUIRE(w.until([&] { return w.unfinished(w.owner) == 0; }));
   const call::HandOver retire{call::HandOver::Step::kGo, {}, true};
   REQUIRE(w.until([&] { return w.headway(w.owner, retire)->awaited.empty(); }));
-  CHECK(w.call_at(w.other, call::AddJobs{true, jobs}).value().repeats == jobs.size());
+  CHECK(w.call_at(w.other, call::AddJobs{true, jobs}).value().repeats.size() == jobs.size());
 }
 
 TEST_CASE("A job holds its unique key at the set for exactly as long as it runs at another owner") {
