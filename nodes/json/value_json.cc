@@ -32,7 +32,8 @@ std::string escape_line_separators(std::string text) {
   constexpr std::string_view kFirstBytes = "\xe2\x80";
   std::string escaped;
   std::size_t copied = 0;
-  for (auto at = text.find(kFirstBytes); at != std::string::npos; at = text.find(kFirstBytes, at + 2)) {
+  for (auto at = text.find(kFirstBytes); at != std::string::npos;
+       at = text.find(kFirstBytes, at + 2)) {
     const char last = text[at + 2];
     if (last != '\xa8' && last != '\xa9') continue;
     escaped.append(text, copied, at - copied).append(last == '\xa8' ? "\\u2028" : "\\u2029");

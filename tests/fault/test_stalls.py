@@ -278,7 +278,13 @@ def runs_that_miss_their_deadlines(farm):
     node = farm.worker(run_until_stopped(done), parallel=1)
     for seconds in range(1, 60):
         node.jobs.add("frame", deadline=seconds)
-    return anvil, lambda _: done.set()
+
+    def cure(_):
+        done.set()
+        wait_for(lambda: not node.jobs.count(state=["QUEUED", "ACTIVE"]), PATIENCE, interval=0.2)
+        node.jobs.remove(failed=True)
+
+    return anvil, cure
 
 
 class Stall(NamedTuple):
@@ -297,7 +303,7 @@ STALLS = [
     Stall(skipping_schedule, ("schedule.stalled",), "Schedule"),
     Stall(schedule_that_skips_at_another_owner, ("schedule.stalled",), "Schedule"),
     Stall(schedule_that_cancels_each_run, ("schedule.stalled",), "Schedule"),
-    Stall(runs_that_miss_their_deadlines, ("queue.stalled",), "Queue"),
+    Stall(runs_that_miss_their_deadlines, ("queue.stalled", "jobs.failed"), "Queue"),
     Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
     Stall(hung_webhook, ("durable.stalled",), "Delivery"),
     Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
