@@ -480,7 +480,7 @@ EXPECTED = {
     ],
     "hello_with_queues_body": [[ONE, 1000, "one", "default", "d:2", True, True]],
     "hello_with_level_body": [[*GREETING_BEFORE_LEVEL, 4]],
-    "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, b"s", True, False, True, False, 0, [], "x"]],
+    "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, b"s", True, False, True, False, 0, [], False, False, "x"]],
     "hello_with_set_body": [[*GREETING_BEFORE_LEVEL, 4, b"s", True, False, True, True]],
     "advert_hosts_body": [[*ADVERT_BEFORE_RELEASE, "", [False, ONE, True, TWO, "s", ["h"], {ONE: "h"}]]],
     "advert_level_body": [[*ADVERT_BEFORE_RELEASE, "0.4.0", NO_ROLE, 4]],

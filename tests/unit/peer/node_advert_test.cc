@@ -36,7 +36,8 @@ TEST_CASE("An advert cut anywhere is refused") {
 TEST_CASE("Fields that a newer version appended are passed over") {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(3).array(1).array(5).u64(7).text("a").u64(2).boolean(true).text("new").bin("r").map(0);
+  out.array(3).array(1).array(7).u64(7).text("a").u64(2).boolean(true).boolean(false).text("");
+  out.text("new").bin("r").map(0);
   const auto back = decode_advert(bytes);
   REQUIRE(back);
   REQUIRE(back->consumers.size() == 1);
