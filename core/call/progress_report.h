@@ -45,6 +45,10 @@ struct WaitingWork {
     kUnreachable = 20,     // No job gets through to a live worker.
     // From level 6. Runs hold slots of a consumer after their stop or their deadline.
     kStoppedRuns = 21,
+    kUnsuccessful = 22,  // The runs of a topic are unsuccessful, whether or not jobs are due.
+    kHung = 23,          // The runs that the jobs wait for last far longer than any success.
+    kDiscarded = 24,     // A suspended queue drops its jobs, or lets them run out of time.
+    kUnwanted = 25,      // Durable events match no durable registration, and are not kept.
   };
 
   Cause cause = Cause::kUnfinishedWrite;
@@ -58,13 +62,31 @@ struct WaitingWork {
   std::string error{};      // The last error of that job.
   bool loses_jobs = false;  // `age` is the time for which jobs have been dropped or have expired.
   bool can_kill = false;    // A stop can kill the run of `job`.
+  // For kNoWorker: a QueueConsumer::reason, "silent", "lost" or "no_worker".
+  std::string reason{};
+  // The host for "drained", the node for "suspended", and a similar topic for "no_worker".
+  std::string related{};
 
   void fields(auto& f) {
     f.number(cause).text(subject, kSubjectBytes).span(age).number(count).number(total);
     f.text(detail, kDetailBytes).later_if(!topic.empty(), [&] { f.text(topic, kSubjectBytes); });
     f.later(job, JobId{}).later_if(!error.empty(), [&] { f.text(error, kDetailBytes); });
     f.later(loses_jobs, false).later(can_kill, false);
+    f.later_if(!reason.empty(), [&] { f.text(reason, limits::kNameBytes); });
+    f.later_if(!related.empty(), [&] { f.text(related, kSubjectBytes); });
   }
+};
+
+// The youngest run of a topic at a consumer whose runs are all long and have no time limit.
+struct LongRun {
+  static constexpr std::size_t kMost = 64;  // In one report.
+
+  std::uint32_t consumer = 0;
+  std::string topic{};
+  Micros age{};
+  JobId job{};
+
+  void fields(auto& f) { f.number(consumer).text(topic, limits::kTopicBytes).span(age).id(job); }
 };
 
 // An outbox table that a relay of this node serves, or stands by for.
@@ -96,6 +118,7 @@ struct ProgressReport {
   std::vector<RelayedTable> tables{};
   DurationHistogram syncs{};
   std::uint64_t recent_sync_micros = 0;  // The duration of the fastest of the last three syncs.
+  std::vector<LongRun> long_runs{};      // From level 6. Each consumer has all or none of them.
 
   void fields(auto& f) {
     f.list(waits, kMostWaits).numbers(idle_consumers, limits::kValueElements, UINT32_MAX);
@@ -104,6 +127,7 @@ struct ProgressReport {
     f.later_if(!tables.empty(), [&] { f.list(tables, limits::kValueElements); });
     f.later_if(syncs.total_micros > 0, [&] { f.one(syncs); });
     f.later(recent_sync_micros, std::uint64_t{0});
+    f.later_if(!long_runs.empty(), [&] { f.list(long_runs, LongRun::kMost); });
   }
 };
 

@@ -48,9 +48,12 @@ struct Row<QueueConsumer> {
     f.number(of.hwm).number(of.lwm).number(of.held).number(of.running);
     bool has_run = of.succeeded + of.failed > 0;
     f.later(has_run, false);
-    if (!has_run) return;
-    f.number(of.succeeded).number(of.failed).number(of.failures_in_a_row);
-    f.bin(of.last_error, limits::kErrorBytes).time(of.paused_until);
+    if (has_run) {
+      f.number(of.succeeded).number(of.failed).number(of.failures_in_a_row);
+      f.bin(of.last_error, limits::kErrorBytes).time(of.paused_until);
+    }
+    f.later_if(!of.reason.empty(), [&] { f.text(of.reason, limits::kNameBytes); });
+    f.later_if(!of.why.empty(), [&] { f.text(of.why, limits::kErrorBytes); });
   }
 };
 

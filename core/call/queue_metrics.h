@@ -55,11 +55,12 @@ struct QueueMetricsRow {
   std::uint64_t queued = 0, delayed = 0, active = 0, unconsumed = 0, unhandled = 0;
   std::uint64_t oldest_micros = 0;  // How long the first queued job has waited.
   QueueTotals totals{};
+  std::uint64_t target_wait_millis = 0;
 
   void fields(auto& f) {
     f.text(name, limits::kQueueNameBytes).flag(suspended);
     f.number(queued).number(delayed).number(active).number(unconsumed).number(unhandled);
-    f.number(oldest_micros).one(totals);
+    f.number(oldest_micros).one(totals).later(target_wait_millis, std::uint64_t{0});
   }
 };
 

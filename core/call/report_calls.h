@@ -52,11 +52,13 @@ struct NodeReport {
   Bytes security{};  // An encoded SecurityReport. Empty from release 0.3.
   // The store has just restarted, and misses earlier workers. Those may be leaves that still run jobs.
   bool awaits_leaves = false;
+  std::vector<NodeId> namesakes{};  // The offline stores whose name or address this store has.
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
     f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
     f.later(progress, Bytes{}).later(security, Bytes{}).later(awaits_leaves, false);
+    f.later_if(!namesakes.empty(), [&] { f.ids(namesakes, limits::kMembers); });
   }
 };
 

@@ -21,6 +21,14 @@ class NodeLimits final {
 
   bool empty() const { return text_.empty(); }
 
+  // Whether the node may run jobs of a queue that has a limit.
+  bool has_place() const {
+    for (auto at = text_.find('='); at != std::string::npos; at = text_.find('=', at + 1)) {
+      if (text_[at + 1] >= '1' && text_[at + 1] <= '9') return true;
+    }
+    return false;
+  }
+
   // Returns kNone if the queue has no valid entry.
   std::uint64_t of(std::string_view queue) const {
     std::uint64_t most = kNone;

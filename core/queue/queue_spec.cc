@@ -154,13 +154,19 @@ std::vector<std::string> queue_option_names() {
 
 std::string_view type_name(QueueType type) { return kTypes.at(static_cast<std::size_t>(type)); }
 
+bool QueueSpec::admits(const std::map<std::string, std::string>& tags) const {
+  return nodes.selects_all() || selects_tags(nodes, tags);
+}
+
+bool QueueSpec::is_served_by(const std::map<std::string, std::string>& tags) const {
+  const auto served = tags.find(std::string(kQueuesTag));
+  return served == tags.end() ||
+         (',' + served->second + ',').find(',' + name + ',') != std::string::npos;
+}
+
 std::uint64_t QueueSpec::places_at(const std::map<std::string, std::string>& tags,
                                    unsigned cores) const {
-  if (!nodes.selects_all() && !selects_tags(nodes, tags)) return 0;
-  const auto served = tags.find(std::string(kQueuesTag));
-  if (served != tags.end() &&
-      (',' + served->second + ',').find(',' + name + ',') == std::string::npos)
-    return 0;
+  if (!admits(tags) || !is_served_by(tags)) return 0;
   const auto by_cores = static_cast<std::uint64_t>(std::max(std::llround(core_share * cores), 1LL));
   return std::min(core_share == 0 ? parallel : by_cores, NodeLimits(tags).of(name));
 }

@@ -64,6 +64,8 @@ struct QueueSpec {
 
   // How many jobs of this queue a node with these tags and cores may hold.
   std::uint64_t places_at(const std::map<std::string, std::string>& tags, unsigned cores) const;
+  bool admits(const std::map<std::string, std::string>& tags) const;        // By `nodes`.
+  bool is_served_by(const std::map<std::string, std::string>& tags) const;  // By kQueuesTag.
 };
 
 // These three fail with kInvalid, and name the value and the rule.

@@ -14,6 +14,7 @@
 namespace headrace {
 
 inline constexpr std::string_view kHostTag = "headrace.host";
+inline constexpr std::string_view kServiceTag = "headrace.service";  // systemd runs this daemon.
 
 // The host of the node with this name and these tags.
 const std::string& host_of(const std::string& name, const std::map<std::string, std::string>& tags);

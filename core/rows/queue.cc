@@ -59,7 +59,9 @@ Value value_of(const QueueConsumer& of) {
           {"failed", of.failed},
           {"failures_in_a_row", of.failures_in_a_row},
           {"last_error", of.last_error},
-          {"paused_until", of.paused_until ? Value(*of.paused_until) : Value()}};
+          {"paused_until", of.paused_until ? Value(*of.paused_until) : Value()},
+          {"reason", of.reason},
+          {"why", of.why}};
 }
 
 Value value_of(const OwnerInfo& owner) {

@@ -45,6 +45,7 @@ void add_consumer(ConsumerTotals& totals, const QueueConsumer& part) {
   const auto [at, is_new] = totals.try_emplace({part.node, part.number}, part);
   if (is_new) return;
   QueueConsumer& total = at->second;
+  if (total.reason.empty()) std::tie(total.reason, total.why) = std::tie(part.reason, part.why);
   total.run.merge(part.run);
   total.succeeded += part.succeeded;
   total.failed += part.failed;

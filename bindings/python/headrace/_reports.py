@@ -191,7 +191,7 @@ class QueueConsumer:
     slots: int
     """The number of handlers that can run at once."""
     barred: bool
-    """Whether the node is suspended, or excluded by the queue's `nodes` option."""
+    """Whether the consumer may take no job of this queue. `reason` says why."""
     run: Timing
     """How long the consumer's attempts ran."""
     hwm: int
@@ -211,6 +211,11 @@ class QueueConsumer:
     """The error of its last failed run."""
     paused_until: datetime | None = None
     """The end of its pause, if it is a command worker that failed while others succeeded."""
+    reason: str = ""
+    """Why it gets no jobs of this queue: `"drained"`, `"suspended"`, `"nodes"`, `"queues"`,
+    `"limit"` or `"isolation"`. Empty if it gets jobs, and at an owner of release 0.5 or earlier."""
+    why: str = ""
+    """The same reason as a clause, for people."""
 
 
 @dataclass(frozen=True)

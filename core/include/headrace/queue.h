@@ -65,7 +65,7 @@ struct QueueConsumer {
   std::uint32_t number = 0;  // Identifies the consumer within its node.
   std::string topics{};      // The topic or wildcard pattern that it consumes.
   unsigned slots = 0;        // ConsumerOptions::parallel.
-  bool barred = false;       // Its node is suspended, or excluded by the queue's `nodes` option.
+  bool barred = false;       // It may take no job of this queue. `reason` says why.
   Timing run{};              // The run times of its attempts.
   // The prefetch watermarks, and the jobs that the consumer holds and runs, over all of its queues.
   // All are 0 if its node did not answer.
@@ -77,6 +77,10 @@ struct QueueConsumer {
   // The consumer receives no jobs from this queue until then, because it has failed many jobs in a
   // row while other consumers succeeded. See ConsumerOptions::pause_when_failing.
   std::optional<WallTime> paused_until{};
+  // Why the consumer gets no jobs of this queue: "drained", "suspended", "nodes", "queues", "limit"
+  // or "isolation". Empty if it gets jobs, and at an owner node of release 0.5 or earlier.
+  std::string reason{};
+  std::string why{};  // The same reason as a clause, for people.
 
   unsigned slot_count() const { return slots; }  // For programs that use Qt.
 };

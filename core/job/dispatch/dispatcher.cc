@@ -12,6 +12,8 @@ namespace headrace::job {
 namespace {
 
 constexpr std::size_t kServedAtOnce = 1024;  // Keeps each turn short.
+// A consumer that gives no credit for so many window periods is busy with another owner's jobs.
+constexpr unsigned kMostDeferrals = 3;
 // If a commit takes longer than this, the window gives up the credit that the consumer has asked
 // back, so that other owners need not wait for this disk.
 constexpr Millis kLeavesWithin{50};
@@ -258,6 +260,27 @@ Window* Dispatcher::best(const Lane& lane) {
   return best;
 }
 
+// Returns a window that is not reserved and has a free slot, or else `reserved`. Returns null while
+// such a window has not given credit yet.
+Window* Dispatcher::instead_of(Window& reserved, const ReadySet& ready_set, const Lane& lane) {
+  bool expects_credit = false;
+  for (const ReadySet* each : lane.lane_set.ready_sets) {
+    if (each->closed) continue;
+    Takers& takers = takers_.at(each->number);
+    for (const auto& [key, window] : takers.windows) {
+      if (window->is_reserved || window->held() >= window->slots || !window->in_service() ||
+          window->crowded_until != MonoTime{} || window->consumer->held() >= window->slots ||
+          window->room() == 0)
+        continue;
+      if (window->free) return window;
+      expects_credit = true;
+      ask_idle(takers);
+    }
+  }
+  const bool waits = expects_credit && takers_.at(ready_set.number).deferrals < kMostDeferrals;
+  return waits ? nullptr : &reserved;
+}
+
 // Asks even if other windows have room for all jobs, or else a new consumer would stay idle.
 void Dispatcher::ask_idle(Takers& takers) {
   for (const auto& key : std::exchange(takers.idle, {})) {
@@ -318,7 +341,13 @@ void Dispatcher::serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& 
     if (can_serve(ready_set) &&
         ready_set->ready.begin()->first == rank) {  // Else another ready set has taken the job.
       Lane& lane = Queues::next(*ready_set);
-      Window* window = give(*ready_set, lane, *best(lane));
+      Window* window = best(lane);
+      if (window->is_reserved) window = instead_of(*window, *ready_set, lane);
+      if (window == nullptr) {
+        deferred_.insert(number);
+        continue;
+      }
+      window = give(*ready_set, lane, *window);
       if (window == nullptr) {
         stalled_.insert(number);
         continue;
@@ -326,6 +355,7 @@ void Dispatcher::serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& 
       ++given;
       ++ready_set->starts;
       served(*window);
+      if (ready_set->ready.empty()) takers_.at(number).deferrals = 0;
     }
     line_up(ready_set);
   }
@@ -385,6 +415,7 @@ void Dispatcher::end_turn(Turn& turn) {
     }
   }
   changed_.clear();
+  if (!deferred_.empty()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);
 }
 
 bool Dispatcher::tick(Turn& turn) {
@@ -392,6 +423,12 @@ bool Dispatcher::tick(Turn& turn) {
   if (next_period_ > now) return false;
   next_period_ = kNever;
   balance_due_ = windows_.size() > 1;
+  for (const auto number : std::exchange(deferred_, {})) {
+    const auto takers = takers_.find(number);
+    if (takers == takers_.end() || queues_.ready_set(number)->ready.empty()) continue;
+    ++takers->second.deferrals;
+    due_.insert(number);
+  }
   for (auto& [key, window] : windows_) {
     if (window.crowded_until != MonoTime{} && window.crowded_until <= now) {
       window.crowded_until = {};

@@ -5,6 +5,9 @@
 // with the largest free fraction is served first, so that a new, small window is not starved by a
 // grown one. Ties go to the window that was served longest ago. A turn visits only the ready sets
 // and windows that have changed, so call changed() after modifying a window. One thread.
+//
+// A node with a place under `--limit` is the only one that can run those jobs. Its windows in other
+// queues are therefore *reserved*, and get a job only if no other window has a free slot.
 #pragma once
 
 #include <functional>
@@ -45,6 +48,7 @@ struct Share {
 struct ConsumerWindows {
   std::vector<Window*> windows;
   std::optional<KeptSlots> kept;
+  std::uint64_t lone_job = 0;  // The last job that was sent to run alone, or 0.
 
   std::uint64_t held() const;
 };
@@ -63,6 +67,7 @@ struct Window {
   ProtocolLevel level = kUnknownLevel;
   bool can_kill = false, is_remote = false;  // See ConsumerAdvert.
   std::string label{}, host{};               // Both are empty unless the consumer has a label.
+  bool is_reserved = false;
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;
   // Null once the consumer has left the advert. It finishes its jobs, and gets no more.
@@ -196,9 +201,11 @@ class Dispatcher final {
     int priority = -1;  // The last known priority of the ready set's next job, or -1.
     std::map<Window::Order, Window*> free;
     std::set<WindowKey> idle;  // Windows without credit that are not asking for any.
+    unsigned deferrals = 0;    // The periods for which its jobs have waited in `deferred_`.
   };
 
   Window* best(const Lane& lane);
+  Window* instead_of(Window& reserved, const ReadySet& ready_set, const Lane& lane);
   void set_kept(const ConsumerKey& key, std::optional<KeptSlots> kept);
   void list(Window& window);
   void unlist(Window& window);
@@ -215,6 +222,8 @@ class Dispatcher final {
   std::unordered_map<ReadySetNumber, Takers> takers_;
   std::vector<WindowKey> changed_;
   std::set<ReadySetNumber> due_, stalled_;
+  std::set<ReadySetNumber>
+      deferred_;  // These wait for the credit of a window that is not reserved.
   std::uint64_t servings_ = 0;
   MonoTime next_period_ = kNever;
   std::map<std::pair<NodeId, QueueNumber>, Share> shares_;

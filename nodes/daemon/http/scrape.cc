@@ -38,7 +38,7 @@ std::string decimal_seconds(std::uint64_t micros) {
   return text;
 }
 
-constexpr std::array<QueueSeries, 11> kQueueSeries{{
+constexpr std::array<QueueSeries, 12> kQueueSeries{{
     {"headrace_queue_jobs_active", "gauge", "Jobs that were sent to a consumer.",
      [](const QueueRow& queue) { return std::to_string(queue.active); }},
     {"headrace_queue_jobs_delayed", "gauge", "Jobs that wait for a time, a retry or their parts.",
@@ -64,6 +64,8 @@ constexpr std::array<QueueSeries, 11> kQueueSeries{{
      [](const QueueRow& queue) { return decimal_seconds(queue.oldest_micros); }},
     {"headrace_queue_suspended", "gauge", "1 if the queue is suspended, otherwise 0.",
      [](const QueueRow& queue) { return std::string(queue.suspended ? "1" : "0"); }},
+    {"headrace_queue_target_wait_seconds", "gauge", "The queue's target_wait, or 0 without one.",
+     [](const QueueRow& queue) { return decimal_seconds(queue.target_wait_millis * 1000); }},
 }};
 
 constexpr std::array<QueueHistogram, 2> kQueueHistograms{{

@@ -90,3 +90,28 @@ def test_the_index_survives_recycling(site):
 def test_a_wrong_limit_is_refused(site, limit):
     done = site.run("lab:app", "--data=data", "--queues=big", "--limit", limit)
     assert done.returncode == 2 and "--limit" in done.stderr
+
+
+def test_a_process_with_a_place_takes_ordinary_jobs_last_and_the_limit_is_named(site):
+    _, client = site.back_end("--processes=3", "--threads=1", "--limit=big=1", app="lab:app")
+
+    def hold(name, **options):
+        job = client.jobs.add("site.hold", {"name": name}, **options)
+        site.started(name)
+        return job
+
+    wait_for(lambda: len(client.queues["default"].info().consumers) == 6, DEADLINE)
+    assert {client.jobs.add("site.fit").result(DEADLINE)[2] for _ in range(6)} == {1, 2}
+    hold("one")
+    hold("two")
+    limited = hold("limited", queue="big")
+    second = client.jobs.add("site.fit", queue="big")
+    wait_for(lambda: "queue big is at the --limit of worker" in second.info().why, DEADLINE)
+    site.release("limited")
+    for job in limited, second:
+        job.result(DEADLINE)
+    hold("three")  # No other process has a free thread.
+    reasons = [one.reason for one in client.queues["big"].info().consumers]
+    assert sorted(reasons) == ["", "", "limit", "limit", "limit", "limit"]
+    for name in "one", "two", "three":
+        site.release(name)

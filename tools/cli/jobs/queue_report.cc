@@ -71,9 +71,11 @@ std::string consumer_remarks(const std::vector<QueueConsumer>& consumers, bool w
       const auto whole = printable(one.name + ": " + remark);
       text += wide ? whole + '\n' : wrapped("", whole, 2, terminal_width());
     };
-    if (one.barred)
-      say("gets no jobs, because it is suspended, its host is drained, or the queue's `nodes` "
-          "option excludes it");
+    if (!one.why.empty()) {
+      say("gets no jobs, because " + one.why);
+    } else if (one.barred) {
+      say("gets no jobs, and an owner node of release 0.5 or earlier does not say why");
+    }
     if (one.paused_until) say("is paused until " + format_time(*one.paused_until));
     if (one.failures_in_a_row == 0) continue;
     const auto attempts = one.failures_in_a_row == 1

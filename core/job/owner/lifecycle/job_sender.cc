@@ -231,6 +231,7 @@ void JobSender::set_conditions(const Now& now, Job& job, const Lane& lane, const
     // A remote consumer's node serves many workers, which a lone run would halt for nothing.
     extended.alone = window.takes_orders && !window.is_remote && extended.on_probation() &&
                      queue.max_crashes != kNoLimit;
+    if (extended.alone) window.consumer->lone_job = job.number;
     extended.worker = window.label;
     extended.host = window.host;
     extended.granted = false;

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "core/base/words.h"
+#include "core/queue/node_limits.h"
 #include "core/rows/hosts.h"
 
 namespace headrace::job {
 namespace {
+
+constexpr std::size_t kRememberedDepartures = 64;  // Workers with the same topics count as one.
 
 // A consumer with several patterns has one advert for each pattern.
 // At least one of them must be valid.
@@ -50,6 +54,45 @@ const ConsumerNodes::Entry* ConsumerNodes::find(const NodeId& node) const {
   return at != nodes_.end() ? &at->second : nullptr;
 }
 
+bool ConsumerNodes::is_drained(const NodeFacts& node) const {
+  return queues_.table()->drained_hosts().contains(host_of(node.name, node.tags));
+}
+
+std::string ConsumerNodes::suspended_as(const NodeId& id, const NodeFacts& node) const {
+  const auto& suspended = queues_.table()->suspended_nodes();
+  if (suspended.contains(node.name)) return node.name;
+  return suspended.contains(id.hex()) ? id.hex() : "";
+}
+
+void ConsumerNodes::note_departure(WallTime now, const NodeId& node) {
+  const Entry* entry = find(node);
+  if (entry == nullptr || entry->away) return;
+  std::vector<TopicPattern> patterns;
+  for (const auto& advert : entry->consumers) {
+    if (auto pattern = TopicPattern::parse(advert.topics)) patterns.push_back(std::move(*pattern));
+  }
+  if (patterns.empty()) return;
+  Departure departure{TopicSet(std::move(patterns)), worker_name(node), now};
+  std::erase_if(departures_, [&](const Departure& one) { return one.topics == departure.topics; });
+  departures_.push_front(std::move(departure));
+  if (departures_.size() > kRememberedDepartures) departures_.pop_back();
+}
+
+const ConsumerNodes::Departure* ConsumerNodes::last_worker_of(std::string_view topic) const {
+  const auto found = std::ranges::find_if(
+      departures_, [&](const Departure& one) { return one.topics.matches(topic); });
+  return found != departures_.end() ? &*found : nullptr;
+}
+
+std::string ConsumerNodes::closest_topic(std::string_view topic) const {
+  std::set<std::string> topics;
+  for (const auto& [id, node] : nodes_) {
+    if (node.away) continue;
+    for (const auto& advert : node.consumers) topics.insert(advert.topics);
+  }
+  return closest_word(topic, {topics.begin(), topics.end()});
+}
+
 std::string ConsumerNodes::worker_name(const NodeId& node) const {
   const Entry* entry = find(node);
   if (entry == nullptr || entry->facts.name.empty()) return node.hex();
@@ -87,10 +130,8 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
   if (node.away) return;
   const StoreId& store = storage_.numbers().store();
   const auto suffix = store.raw() == storage_.self().raw() ? "" : "@" + store.hex();
-  const auto& suspended = queues_.table()->suspended_nodes();
-  const bool rests =
-      suspended.contains(node.facts.name) || suspended.contains(id.hex()) ||
-      queues_.table()->drained_hosts().contains(host_of(node.facts.name, node.facts.tags));
+  const bool rests = is_drained(node.facts) || !suspended_as(id, node.facts).empty();
+  const NodeLimits shares(node.facts.tags);
   for (Queue& queue : queues_.all()) {
     if (!queue.used) continue;
     const auto& name = window_names_.emplace(queue.spec.name + suffix, queue.number).first->first;
@@ -111,6 +152,7 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
            .is_remote = advert.is_remote,
            .label = advert.label,
            .host = advert.label.empty() ? "" : host_of(node.facts.name, node.facts.tags),
+           .is_reserved = shares.has_place() && shares.of(queue.spec.name) == NodeLimits::kNone,
            .heard = turn.mono},
           advertised_topics(node.consumers, advert.number));
     }

@@ -2,6 +2,8 @@
 // each consumer in each queue that has had jobs, and sets how many jobs each node may hold.
 #pragma once
 
+#include <deque>
+
 #include "core/job/consumer/job_intake.h"
 #include "core/job/dispatch/dispatcher.h"
 #include "core/job/owner/tables/job_storage.h"
@@ -38,9 +40,22 @@ class ConsumerNodes final {
   const Entry* find(const NodeId& node) const;
   const Entry& at(const NodeId& node) const { return nodes_.at(node); }
   std::string worker_name(const NodeId& node) const;  // For messages. The ID if there is no name.
+  bool is_drained(const NodeFacts& node) const;
+  // The name or ID under which the node is suspended. Empty if the node is not suspended.
+  std::string suspended_as(const NodeId& id, const NodeFacts& node) const;
   // Succeeds if the consumer of this active job is known to obey the order of a kill. `window` is
   // null for a detached job.
   Result<void> check_kill(const Job& job, const Window* window) const;
+
+  struct Departure {
+    TopicSet topics;
+    std::string worker;
+    WallTime time;
+  };
+  void note_departure(WallTime now, const NodeId& node);  // Before any of its consumers ends.
+  const Departure* last_worker_of(std::string_view topic) const;  // Null if none is remembered.
+  // The consumed topic of which `topic` may be a misspelling, or "".
+  std::string closest_topic(std::string_view topic) const;
 
   void open_all_windows(Turn& turn);
   void open_new_windows(Turn& turn) {  // For the queues that have got their first job.
@@ -61,6 +76,7 @@ class ConsumerNodes final {
   Dispatcher& dispatcher_;
   const Incarnation incarnation_;  // The owner's.
   std::map<NodeId, Entry> nodes_;
+  std::deque<Departure> departures_;  // The latest first.
   std::map<std::string, QueueNumber> window_names_;
   // A forgotten node may return in the same incarnation, and still knows the old announcements.
   // The numbers of new announcements therefore start above this count.

@@ -32,6 +32,9 @@ QueueConsumer QueueStatistics::consumer_row(const Now& now, const Window& window
                     window.key.consumer, window.ready_set->topics.text(),
                     window.slots,        window.share->most == 0,
                     window.runs};
+  const Skip skip = skips_.of(window);
+  row.reason = skip.reason;
+  row.why = fit_text(skip.why, limits::kErrorBytes);
   row.succeeded = health.succeeded();
   row.failed = health.failed();
   row.failures_in_a_row = health.failures_in_a_row();
@@ -215,15 +218,17 @@ void QueueStatistics::end_scrape_step(const Now& now, Scrape& scrape) {
     const Queue& queue = queues_.of(spec);
     const auto queued = this->queued(queue);
     const Micros oldest = queued > 0 ? queue.oldest_wait : Micros{0};
-    metrics.queues.push_back({.name = name,
-                              .suspended = spec.suspended,
-                              .queued = queued,
-                              .delayed = queue.length() - queued,
-                              .active = queue.running,
-                              .unconsumed = std::min(queue.unconsumed, queue.waiting),
-                              .unhandled = unhandled(now, name),
-                              .oldest_micros = static_cast<std::uint64_t>(oldest.count()),
-                              .totals = queue.totals});
+    metrics.queues.push_back(
+        {.name = name,
+         .suspended = spec.suspended,
+         .queued = queued,
+         .delayed = queue.length() - queued,
+         .active = queue.running,
+         .unconsumed = std::min(queue.unconsumed, queue.waiting),
+         .unhandled = unhandled(now, name),
+         .oldest_micros = static_cast<std::uint64_t>(oldest.count()),
+         .totals = queue.totals,
+         .target_wait_millis = static_cast<std::uint64_t>(spec.target_wait.count())});
   }
   scrape.done(std::move(metrics));
 }
@@ -269,6 +274,14 @@ std::string QueueStatistics::why_oldest_waits(const LaneSet& topic) const {
   return oldest != nullptr ? why_waits(*oldest) : "";
 }
 
+void QueueStatistics::explain_unconsumed(const LaneSet& topic, call::WaitingWork& work) const {
+  Skip skip = skips_.of_unconsumed(topic);
+  work.reason = skip.reason;
+  work.detail = std::move(skip.why);
+  work.related =
+      skip.reason == "no_worker" ? nodes_.closest_topic(work.topic) : std::move(skip.subject);
+}
+
 std::string QueueStatistics::why_active(const JobInfo& job) const {
   auto why = reachability_.why_undelivered(job.number);
   if (!job.kill_at) return why;
@@ -298,12 +311,8 @@ std::string QueueStatistics::why_waits(const Lane& lane) const {
   const auto unreached = reachability_.unreached_consumers(lane.lane_set);
   if (unreached.all) return unreached.why;
   const auto takers = dispatcher_.takers(lane.lane_set);
-  if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
-  if (takers == Dispatcher::Are::kBarred)
-    return "the nodes that consume " + lane.topic +
-           " are suspended, are on a drained host, serve only other queues, or are excluded by the "
-           "`nodes` option of " +
-           queue;
+  if (takers < Dispatcher::Are::kAtLimit)
+    return fit_text(skips_.of_unconsumed(lane.lane_set).why, limits::kErrorBytes);
   if (auto paused = health_.why_all_paused(lane.lane_set); !paused.empty()) return paused;
   if (lane.in && lane.in->next != &lane) {
     const bool ordered = spec.shape.type == QueueType::kOrdered;
@@ -317,9 +326,9 @@ std::string QueueStatistics::why_waits(const Lane& lane) const {
            format_duration(std::chrono::ceil<Micros>(spec.interval));
   }
   if (!unreached.why.empty()) return unreached.why + "; the other consumers have no room";
-  if (takers == Dispatcher::Are::kAtLimit)
-    return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
-  return why_busy(lane);
+  if (takers != Dispatcher::Are::kAtLimit) return why_busy(lane);
+  if (auto why = skips_.why_at_limit(lane.lane_set); !why.empty()) return why;
+  return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
 }
 
 // For a lane that is not the next one of its group.
@@ -356,7 +365,8 @@ std::string QueueStatistics::why_busy(const Lane& lane) const {
     return "the consumers of " + lane.topic +
            " are busy, and handlers that wait for other jobs keep their slots for those jobs";
   }
-  return "the consumers of " + lane.topic + " are busy";
+  const auto detail = skips_.why_busy(lane.lane_set);
+  return "the consumers of " + lane.topic + " are busy" + (detail.empty() ? "" : ", and " + detail);
 }
 
 std::string QueueStatistics::why_rerouted(const ReroutedJobs::Entry& job) const {

@@ -5,6 +5,7 @@
 
 #include <deque>
 
+#include "core/job/owner/views/skip_reasons.h"
 #include "core/job/owner/views/workflow_report.h"
 #include "core/job/owner/workers/reachability_monitor.h"
 #include "core/job/queues/queue_scan.h"
@@ -44,6 +45,8 @@ class QueueStatistics final {
   void explain(JobInfo& info, const Job& job) const;
   void explain(std::vector<JobInfo>& jobs) const;
   std::string why_oldest_waits(const LaneSet& topic) const;  // Empty if no job is QUEUED.
+  // Fills in the reason of a wait whose cause is kNoWorker.
+  void explain_unconsumed(const LaneSet& topic, call::WaitingWork& work) const;
 
  private:
   using TopicSums = std::map<std::string, QueueScan::Sum, std::less<>>;
@@ -78,6 +81,7 @@ class QueueStatistics final {
   HealthMonitor& health_;
   ReachabilityMonitor& reachability_;
   ReroutedJobs& rerouted_ = waiting_.rerouted();
+  SkipReasons skips_{dispatcher_, nodes_, active_};
   std::deque<std::pair<QueueScan, std::vector<Viewed>>> scans_;  // Each scan with its callers.
   QueueScan scrape_scan_{""};
 };

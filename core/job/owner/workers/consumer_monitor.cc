@@ -11,6 +11,10 @@ void ConsumerMonitor::set_consumers(Turn& turn, const NodeId& node, Incarnation 
                                     const std::vector<ConsumerAdvert>& adverts, NodeFacts facts) {
   std::set<ConsumerNumber> named;
   for (const auto& advert : adverts) named.insert(advert.number);
+  const auto ends = [&](const ConsumerAdvert& advert) { return !named.contains(advert.number); };
+  if (const auto* before = nodes_.find(node);
+      before != nullptr && std::ranges::any_of(before->consumers, ends))
+    nodes_.note_departure(turn.wall, node);
   for (Window* window : dispatcher_.of(node)) {
     if (window->life != life) {
       drop_window(turn, *window, LossProof::kRestarted);
@@ -26,6 +30,7 @@ void ConsumerMonitor::on_refused(const Now& now, const NodeId& node) {
 }
 
 void ConsumerMonitor::on_dead(Turn& turn, const NodeId& node) {
+  nodes_.note_departure(turn.wall, node);
   nodes_.set_away(node);
   auto proof = LossProof::kNone;
   for (Window* window : dispatcher_.of(node)) {
@@ -58,6 +63,8 @@ void ConsumerMonitor::on_restarted(Turn& turn, const NodeId& node, Incarnation l
   for (Window* window : dispatcher_.of(node)) {
     if (window->life < life) drop_window(turn, *window, proof);
   }
+  if (const auto* before = nodes_.find(node); before != nullptr && before->life < life)
+    nodes_.note_departure(turn.wall, node);
   nodes_.erase_older(node, life);
   for (const auto number : leases_.detached_at(node)) {
     if (active_.at(number).job->dispatch->consumer_incarnation < life)

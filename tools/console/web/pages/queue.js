@@ -43,10 +43,10 @@ function headline(queue) {
 }
 
 /** @param {Figures} consumer */
-function remarks({ barred, paused_until: until, failures_in_a_row: failures, last_error: error }) {
+function remarks(consumer) {
+  const { barred, why, paused_until: until, failures_in_a_row: failures, last_error: error } = consumer;
   return [
-    barred && h("div", null,
-      "Gets no jobs, because its node is suspended or drained, or the queue excludes the node."),
+    Boolean(barred || why) && h("div", null, why ? `Gets no jobs, because ${why}.` : "Gets no jobs."),
     until && h("div", null, "The pause ends ", relativeTime(until), "."),
     failures > 0 && clipped(`${plural(failures, "failure")} in a row: ${error}`),
   ];
