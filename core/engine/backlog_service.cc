@@ -37,7 +37,8 @@ bool is_revoked_owner(const ParamSet& record, const PeerConfig& node) {
 BacklogService::State BacklogService::state() {
   job::JobOwner& owner = *parts_.owner;
   const auto counts = owner.counts();
-  State now{{}, counts.unfinished, counts.dispatched, owner.next_number(), {}};
+  State now{{}, counts.unfinished, counts.dispatched, owner.next_number(), {}, {}};
+  now.failing_topics = parts_.failing_topics;
   for (const auto& [name, spec] : owner.queues().all()) {
     if (const auto jobs = owner.queue(spec).unfinished; jobs > 0)
       now.queues.emplace_back(name, jobs);
@@ -76,6 +77,12 @@ void BacklogService::tell_backlog() {
     for (const auto& [queue, jobs] : now.queues) queues.set(queue, jobs);
     backlog.set("since", since_.value_or(turn_.wall)).set("queues", std::move(queues));
   }
+  if (!now.failing_topics.empty()) {
+    Value::Array failing;
+    for (const auto& [topic, since] : now.failing_topics)
+      failing.emplace_back(ParamSet{{"topic", topic}, {"since", since}});
+    backlog.set("failing", std::move(failing));
+  }
   if (now.last_backup) backlog.set("backup", *now.last_backup);
   if (const auto& key = node_.config.credential_key)
     backlog.set("key", trust::to_base64(trust::bytes_of(*key)));
@@ -104,6 +111,23 @@ void BacklogService::describe_owners(std::map<NodeId, OwnerInfo>& all) const {
     owner.revoked = owner.away && is_revoked_owner(told, node_.config);
     if (owner.away && settings_.is_retired(*id)) all.erase(*id);
   });
+  for (const auto& [id, name] : parts_.namesakes) {
+    if (!settings_.is_retired(id)) all.try_emplace(id, OwnerInfo{id, name, true});
+  }
+}
+
+std::map<std::string, WallTime> BacklogService::failing_topics_of(const SharedSettings& settings,
+                                                                  const NodeId& node) {
+  std::map<std::string, WallTime> topics;
+  const auto record = map_at(settings, std::string(kOwnerRecords) + node.hex());
+  for (const Value& entry : record.get<Value::Array>("failing").value_or(Value::Array{})) {
+    const auto fields = entry.as_map();
+    if (!fields) continue;
+    const auto topic = (*fields)->get<std::string>("topic");
+    if (const auto since = (*fields)->get<WallTime>("since"); topic && since)
+      topics[*topic] = *since;
+  }
+  return topics;
 }
 
 std::string BacklogService::last_name_of(const SharedSettings& settings, const NodeId& node) {

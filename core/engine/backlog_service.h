@@ -18,6 +18,9 @@ class BacklogService final : public Service {
   void describe_owners(std::map<NodeId, OwnerInfo>& all) const;
   // The name in the record of `node`. Empty if there is none.
   static std::string last_name_of(const SharedSettings& settings, const NodeId& node);
+  // StoreParts::failing_topics, as the record of `node` has them.
+  static std::map<std::string, WallTime> failing_topics_of(const SharedSettings& settings,
+                                                           const NodeId& node);
 
  private:
   // The record can be outdated only if one of these values has changed.
@@ -25,6 +28,7 @@ class BacklogService final : public Service {
     std::vector<std::pair<std::string, std::uint64_t>> queues;  // The longest first.
     std::uint64_t unfinished = 0, dispatched = 0, next_job = 0;
     std::optional<WallTime> last_backup;
+    std::map<std::string, WallTime> failing_topics;
 
     bool operator==(const State&) const = default;
   };

@@ -59,15 +59,17 @@ void NamesakeWatch::find_in_records() {
 }
 
 void NamesakeWatch::end_turn() {
-  if (has_warned_ || node_.config.is_replica_set || turn_.mono < look_at_) return;
+  if (node_.config.is_replica_set || turn_.mono < look_at_) return;
   look_at_ = turn_.mono + kLookForNamesakesEvery;
   const auto age = turn_.mono - node_.opened;
   if (age < kLookForNamesakesEvery || !settings_.is_complete()) return;
   if (age < kLookInRecordsFor) find_in_records();
   for (const auto& [store, shared] : std::exchange(suspects_, {})) {
     if (store == node_.config.id || node_.is_live(store) || settings_.is_retired(store)) continue;
-    has_warned_ = true;
-    return turn_.note(
+    if (parts_.namesakes.size() < kMostNamesakes)
+      parts_.namesakes.emplace(store, shared == "name" ? node_.config.name : name_of(store));
+    if (std::exchange(has_warned_, true)) continue;
+    turn_.note(
         LogCode::warning("store.namesake_offline"),
         "the cluster knows another store with this store's " + shared + ", which has the ID " +
             store.hex() +

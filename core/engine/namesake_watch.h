@@ -1,5 +1,6 @@
 // NamesakeWatch: warns if the cluster knows an offline store with this store's name or address. That
-// usually means that the store was started in the wrong folder, and lacks its jobs.
+// usually means that the store was started in the wrong folder, and lacks its jobs. The other store
+// then counts as an offline owner, so that `status` reports it and `host forget` finds it.
 //
 // The shared records have the names of all stores. But if the cluster has only one store, only the
 // other members remember that store, and a newcomer does not learn of offline members. So the

@@ -34,6 +34,11 @@ struct StoreParts {
   ByteBudget for_adds{};
   bool room = true;      // The disk takes new work.
   bool retired = false;  // The store has handed its jobs over permanently.
+  // The topics whose runs have been unsuccessful since these times. The list is stored in the
+  // owner's record, so that it survives a failover.
+  std::map<std::string, WallTime> failing_topics{};
+  // The offline stores whose name or address this store has, each with its probable name.
+  std::map<NodeId, std::string> namesakes{};
 };
 
 // The base of the services, each of which connects one subject to calls, records and membership.

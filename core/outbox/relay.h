@@ -107,6 +107,7 @@ class Relay final : private Marks::Taker {
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
   void leave(Turn& turn);  // For a shutdown. Callbacks that still run do not count as crashes.
   std::uint64_t unrouted() const { return unrouted_->pending(); }
+  UnwantedEvents& unwanted_events() { return unrouted_->unwanted(); }
   bool callbacks_idle() const;
   bool streams_idle() const;  // Every stream is empty or stalled.
   bool inboxes_idle() const;  // Every inbox is empty or stalled.

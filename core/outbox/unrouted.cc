@@ -42,7 +42,11 @@ void Unrouted::route_up_to(Turn& turn, Number last) {
 void Unrouted::fan_out(Turn& turn, const EventRow& event, const Registrations::Route& route,
                        Bytes& row) {
   // A retained event is kept as the last one of its topic.
-  if (route.to.empty() && !event.has(EventRow::kRetain)) count_unwanted(turn, event.topic);
+  if (route.to.empty() && !event.has(EventRow::kRetain)) {
+    count_unwanted(turn, event.topic);
+  } else {
+    unwanted_.on_kept(event.topic);
+  }
   for (const Registered* to : route.to) {
     EventRow::set(row, EventRow::kChosen, !to->sees_all());
     to->stream->append(turn, row);
@@ -51,6 +55,7 @@ void Unrouted::fan_out(Turn& turn, const EventRow& event, const Registrations::R
 
 void Unrouted::count_unwanted(Turn& turn, std::string_view topic) {
   ++change(turn).counts.skipped;
+  unwanted_.on_discarded(turn.mono, topic);
   if (warned_.size() >= kWarnedTopics || warned_.contains(topic)) return;
   warned_.emplace(topic);
   turn.note(

@@ -10,6 +10,7 @@
 
 #include "core/outbox/line.h"
 #include "core/outbox/registrations.h"
+#include "core/outbox/unwanted_events.h"
 
 namespace headrace::outbox {
 
@@ -24,6 +25,7 @@ class Unrouted final : public Line {
   // awaits its sync, so the line would never empty and every event would be written twice.
   void catch_up(Turn& turn) { route_up_to(turn, last_sealed()); }
   std::uint64_t no_destination() const { return head().counts.skipped; }
+  UnwantedEvents& unwanted() { return unwanted_; }
 
  private:
   void move(Turn& turn) override { route_up_to(turn, last_free(turn.mono)); }
@@ -31,6 +33,7 @@ class Unrouted final : public Line {
   void count_unwanted(Turn& turn, std::string_view topic);
 
   Registrations& registrations_;
+  UnwantedEvents unwanted_;
   bool writing_ = false;                       // Routing pauses until a large batch is written.
   std::set<std::string, std::less<>> warned_;  // The topics that were logged since the start.
 };

@@ -95,6 +95,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
     report.outbox = call::to_body(parts.store->relay->info(parts.node.turn.mono, {}));
     report.move = call::to_bytes(report_move(*parts.store));
     report.awaits_leaves = awaits_leaves(parts.node, *parts.store);
+    for (const auto& [store, name] : parts.store->namesakes) report.namesakes.push_back(store);
   }
   auto facts = parts.progress.report();
   if (parts.store != nullptr) facts.workflows = parts.store->owner->statistics().workflows();

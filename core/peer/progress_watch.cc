@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
+#include "core/engine/backlog_service.h"
 #include "core/peer/topic_watch.h"
 #include "core/schedule/firing.h"
 
@@ -15,24 +16,30 @@ constexpr Millis kLookAtProgress{1'000};
 constexpr Millis kLookAtNextTopics{20};
 constexpr std::uint64_t kSkipsOfAStall = 10;
 constexpr std::size_t kSureWaitsOfACause = 16;
+constexpr int kTimesTheLongestSuccess = 2;  // A run or a callback of up to this length is usual.
+constexpr std::size_t kMostRememberedRuns = 4096;
 
-const char* noun_of(Part part) {
+std::string end_of(Part part, const std::string& subject) {
+  const auto stalled = [&](const char* noun) { return noun + subject + " is no longer stalled"; };
   switch (part) {
-    case Part::kStore: return "the store";
-    case Part::kConsumer: return "the consumer of ";
-    case Part::kQueue: return "queue ";
-    case Part::kSchedule: return "schedule ";
-    case Part::kDurable: return "the delivery to ";
-    case Part::kRelay: return "the relay of table ";
-    case Part::kWorker: return "worker ";
+    case Part::kStore: return stalled("the store");
+    case Part::kConsumer: return stalled("the consumer of ");
+    case Part::kQueue: return stalled("queue ");
+    case Part::kSchedule: return stalled("schedule ");
+    case Part::kDurable: return stalled("the delivery to ");
+    case Part::kRelay: return stalled("the relay of table ");
+    case Part::kWorker: return stalled("worker ");
+    case Part::kTopic: return "queue " + subject + " no longer has a failing topic";
+    case Part::kDiscards: return "the work of " + subject + " is no longer discarded";
     case Part::kHost: break;
   }
-  return "the transfer of jobs";
+  return stalled("the transfer of jobs");
 }
 
-// Whether a schedule's job runs within a time limit, and has not failed repeatedly.
+// Whether a schedule's job runs within a time limit or its `usual` time, and has not failed
+// repeatedly.
 bool excuses_skips(const JobInfo& run, const ScheduleDefinition& schedule,
-                   const job::QueueTable& queues, WallTime now) {
+                   const job::QueueTable& queues, WallTime now, Micros usual) {
   const auto own = to_spec(schedule).job;
   if (!own || run.state != JobState::kActive || run.attempt > 2) return false;
   const job::TaskOptions* found = queues.tasks().find(run.topic, run.tags);
@@ -42,7 +49,7 @@ bool excuses_skips(const JobInfo& run, const ScheduleDefinition& schedule,
                              own->soft_time_limit, task.soft_time_limit, queue.soft_time_limit}) {
     if (limit != Millis{}) return now - run.started.value_or(now) <= limit;
   }
-  return false;
+  return now - run.started.value_or(now) < usual;
 }
 
 }  // namespace
@@ -51,9 +58,10 @@ ProgressWatch::ProgressWatch(NodeContext& node, CallRouter& router, const job::J
                              StoreParts* store)
     : node_(node), router_(router), intake_(intake), store_(store) {
   if (store == nullptr) return;
-  topics_ = std::make_unique<TopicWatch>(*store->owner, node.turn, WorkerPoll(router, [this] {
-    look_at_topics_at_ = node_.turn.mono;
-  }));
+  store->failing_topics = BacklogService::failing_topics_of(store->settings, node.config.id);
+  WorkerPoll workers(router, [this] { look_at_topics_at_ = node_.turn.mono; });
+  topics_ = std::make_unique<TopicWatch>(*store->owner, node.turn, std::move(workers),
+                                         store->failing_topics);
 }
 
 ProgressWatch::~ProgressWatch() = default;
@@ -140,14 +148,27 @@ void ProgressWatch::look_at_destinations() {
              .count = outbox.unrouted,
              .detail = store_->settings.why_incomplete()});
   }
+  store_->relay->unwanted_events().report(node_.turn.mono, waits_);
+  auto callbacks = std::exchange(callbacks_, {});
   for (const DestinationInfo& to : outbox.destinations) {
-    if (to.pending == 0 || to.paused || (!outbox.running && !to.inbox)) continue;
-    const bool is_in_callback = to.inbox && to.why.empty();
+    const bool waits = to.pending > 0 && !to.paused && (outbox.running || to.inbox);
+    const bool is_in_callback = waits && to.inbox && to.why.empty();
+    if (to.inbox) {
+      Callback& callback = callbacks_[to.name] = callbacks[to.name];
+      const bool has_returned = std::exchange(callback.done, to.sent) != to.sent;
+      if (has_returned && callback.since != kNever)
+        callback.longest = std::max(callback.longest, time() - callback.since);
+      if (has_returned || !is_in_callback) callback.since = kNever;
+      if (is_in_callback) callback.since = std::min(callback.since, time());
+    }
+    if (!waits) continue;
     measure({.cause = Work::Cause::kUndelivered,
              .subject = to.label(),
              .count = to.pending,
              .detail = is_in_callback ? "its callback or action has not returned" : to.why},
             to.sent);
+    if (is_in_callback && waits_.back().age < kTimesTheLongestSuccess * callbacks_[to.name].longest)
+      waits_.pop_back();
   }
 }
 
@@ -184,18 +205,36 @@ void ProgressWatch::look_at_skips() {
     const WallTime now = node_.turn.wall;
     if (!job || is_terminal(job->state) ||
         (skips.job.is_zero() && now - job->added < work.age / 2) ||
-        excuses_skips(*job, of, store_->owner->queues(), now))
+        excuses_skips(*job, of, store_->owner->queues(), now, usual_run_of(name)))
       return waits_.pop_back();
     work.job = job->id;
     work.error = job->error;
     work.detail = job->why.empty() ? "the job is " + std::string(to_string(job->state)) : job->why;
   });
+  // The skips have ended, so the job has probably finished, and shows how long a success may take.
+  for (const auto& [name, asked] : known) {
+    if (asked.info && asked.info->state == JobState::kActive && !skipped_for_.contains(name))
+      read_job(name, asked.info->id);
+  }
+}
+
+Micros ProgressWatch::usual_run_of(const std::string& schedule) const {
+  const auto longest = longest_runs_.find(schedule);
+  return longest != longest_runs_.end() ? kTimesTheLongestSuccess * longest->second : Micros{};
+}
+
+void ProgressWatch::on_job_read(const std::string& schedule, const JobInfo& job) {
+  skipped_for_[schedule].info = job;
+  if (job.state != JobState::kSucceeded || !job.started || !job.finished) return;
+  if (longest_runs_.size() >= kMostRememberedRuns) longest_runs_.clear();
+  Micros& longest = longest_runs_[schedule];
+  longest = std::max(longest, *job.finished - *job.started);
 }
 
 void ProgressWatch::read_job(const std::string& schedule, const JobId& id) {
   router_.ask_own(
       call::GetJob{id},
-      [this, schedule](const Answer& job) { skipped_for_[schedule].info = std::get<JobInfo>(job); },
+      [this, schedule](const Answer& job) { on_job_read(schedule, std::get<JobInfo>(job)); },
       [this, schedule](const Error&) { skipped_for_[schedule].info.reset(); });
 }
 
@@ -252,6 +291,7 @@ call::ProgressReport ProgressWatch::report() const {
     work.subject = fit_text(work.subject, Work::kSubjectBytes);
     work.detail = fit_text(work.detail, Work::kDetailBytes);
     work.topic = fit_text(work.topic, Work::kSubjectBytes);
+    work.related = fit_text(work.related, Work::kSubjectBytes);
     work.error = fit_text(work.error, Work::kDetailBytes);
   }
   return report;
@@ -278,6 +318,10 @@ void ProgressWatch::metrics(MetricList& out) const {
             "How long a database relay has neither relayed a row nor found its table empty.");
   out.gauge("headrace_stalled_host_seconds", longest[Part::kHost],
             "How long jobs have not reached their queue's home, or the node has been written off.");
+  out.gauge("headrace_failing_topic_seconds", longest[Part::kTopic],
+            "How long the runs of a topic have been unsuccessful.");
+  out.gauge("headrace_discarded_work_seconds", longest[Part::kDiscards],
+            "How long jobs or durable events have been discarded steadily.");
 }
 
 // A stall is logged once. It ends only when it no longer counts at the shortest limit.
@@ -297,8 +341,7 @@ void ProgressWatch::log_stalls() {
   }
   std::erase_if(logged_, [&](const Key& key) {
     if (waiting.contains(key)) return false;
-    node_.turn.note(LogCode::info("progress.resumed"),
-                    noun_of(key.first) + key.second + " is no longer stalled");
+    node_.turn.note(LogCode::info("progress.resumed"), end_of(key.first, key.second));
     return true;
   });
 }

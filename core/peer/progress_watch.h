@@ -57,6 +57,11 @@ class ProgressWatch final {
     std::uint64_t done = 0;
     MonoTime since{};
   };
+  struct Callback {  // Of a durable registration.
+    std::uint64_t done = 0;
+    MonoTime since = kNever;
+    Nanos longest{};  // Of the calls that have succeeded.
+  };
 
   MonoTime time() const { return node_.turn.mono - held_up_; }
   void look();
@@ -65,6 +70,8 @@ class ProgressWatch final {
   void look_at_destinations();
   void look_at_schedules();
   void look_at_skips();
+  Micros usual_run_of(const std::string& schedule) const;
+  void on_job_read(const std::string& schedule, const JobInfo& job);
   void read_job(const std::string& schedule, const JobId& id);
   void read_key_holder(const std::string& schedule, const ScheduleDefinition& definition);
   // Sets the age of `work` to the time for which the counter `done` has not changed.
@@ -84,6 +91,8 @@ class ProgressWatch final {
   std::map<std::pair<call::WaitingWork::Cause, std::string>, Clock> clocks_, earlier_clocks_;
   std::vector<call::WaitingWork> waits_;         // As of the last look.
   std::map<std::string, AskedJob> skipped_for_;  // The job that holds up each schedule.
+  std::map<std::string, Micros> longest_runs_;   // The successes that made each schedule skip.
+  std::map<std::string, Callback> callbacks_;
   std::set<Key> logged_;
 };
 

@@ -33,6 +33,18 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
       return queue + ". Its workers are stuck, or finish no job with success";
     case Cause::kFailing: return queue + ". Its jobs keep failing";
     case Cause::kBehindFailures: return queue + ". A failing job holds up the others";
+    case Cause::kHung:
+      return queue + ". The runs ahead of them last over a hundred times as long as any success";
+    case Cause::kUnsuccessful:
+      return "Topic " + work.topic + " of queue " + work.subject + " has had no success at " +
+             node + " for " + age + ", and " + count_of(work.count, "unfinished job") +
+             (work.count == 1 ? " has" : " have") + " had unsuccessful runs";
+    case Cause::kDiscarded:
+      return "Queue " + work.subject + " is suspended. For " + age + ", its jobs at " + node +
+             " have been dropped or have run out of time, such as those of topic " + work.topic;
+    case Cause::kUnwanted:
+      return node + " has discarded " + count_of(work.count, "durable event") + " at " +
+             work.subject + " in " + age + ", because no durable registration matches";
     case Cause::kUnreachable:
       return "Worker " + work.subject + " has got no job from " + node + " for " + age;
     case Cause::kScheduleSkips:
@@ -77,7 +89,11 @@ std::optional<Part> stalled_part(Cause cause) {
     case Cause::kWorkersStuck:
     case Cause::kFailing:
     case Cause::kBehindFailures:
+    case Cause::kHung:
     case Cause::kDeadlock: return Part::kQueue;
+    case Cause::kUnsuccessful: return Part::kTopic;
+    case Cause::kDiscarded:
+    case Cause::kUnwanted: return Part::kDiscards;
     case Cause::kUnreachable: return Part::kWorker;
     case Cause::kScheduleSkips:
     case Cause::kScheduleAhead:
@@ -101,9 +117,16 @@ std::vector<Stall> find_stalls(const call::ProgressReport& report, Millis max_wa
     written_off |= work.cause == Cause::kWrittenOff;
     stalls.push_back({*part, work});
   }
+  const auto all = stalls;
   std::erase_if(stalls, [&](const Stall& stall) {
-    const Cause cause = stall.work.cause;
-    return written_off && (cause == Cause::kStranded || cause == Cause::kUndelivered);
+    const call::WaitingWork& work = stall.work;
+    const auto covers_it = [&](const Stall& other) {
+      return other.part == Part::kQueue && other.work.subject == work.subject &&
+             (other.work.topic == work.topic ||
+              (other.work.job == work.job && !work.job.is_zero()));
+    };
+    if (stall.part == Part::kTopic) return std::ranges::any_of(all, covers_it);
+    return written_off && (work.cause == Cause::kStranded || work.cause == Cause::kUndelivered);
   });
   return stalls;
 }

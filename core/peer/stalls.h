@@ -22,7 +22,9 @@ enum class Part : std::uint8_t {
   kDurable,
   kRelay,
   kHost,
-  kWorker
+  kWorker,
+  kTopic,     // Its runs are unsuccessful.
+  kDiscards,  // Work is discarded.
 };
 
 inline bool is_excused(call::WaitingWork::Cause cause) {
@@ -40,7 +42,8 @@ struct Stall {
 };
 
 // The waits that nobody has asked for and that have lasted `max_wait`. A hung disk and a write-off
-// do not wait for `max_wait`, and a write-off hides the stalls that it causes at its node.
+// do not wait for `max_wait`, and a write-off hides the stalls that it causes at its node. The
+// stall of a queue hides the unsuccessful runs of the same topic or job.
 std::vector<Stall> find_stalls(const call::ProgressReport& report, Millis max_wait);
 
 // Full sentences about a stall at the node with this name.

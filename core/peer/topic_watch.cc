@@ -13,6 +13,8 @@ using TopicCause = call::WaitingWork::Cause;
 constexpr Millis kAskAboutWaitAfter{3'000};  // A shorter wait is worth no call and no read.
 constexpr std::size_t kReportedTopics = 3;   // For each queue and cause.
 constexpr Millis kConfirmsCause{500};        // A worker's answer can cause a second look at once.
+constexpr std::uint64_t kRunsOfAFailingTopic = 3;
+constexpr std::size_t kStoredFailingTopics = 16;
 
 }  // namespace
 
@@ -36,9 +38,11 @@ void TopicWatch::look(MonoTime now, bool restarts) {
     for (; at != end; ++at, ++seen) {
       job::TopicProgress& progress = at->second.progress;
       const bool is_due = progress.has_lost_job || inspector.has_due_jobs(at->second);
-      has_due_jobs_ |= is_due;
-      if (is_due && !has_succeeded && !restarts) {
-        look_at(inspector, at->second, now);
+      const bool may_wait = is_due || inspector.may_wait_at_workers(at->second);
+      has_due_jobs_ |= may_wait;
+      if (progress.failures) look_at_runs(inspector, at->second, now);
+      if (may_wait && !has_succeeded && !restarts) {
+        look_at(inspector, at->second, now, is_due);
       } else {
         progress.clock = {};
       }
@@ -49,14 +53,55 @@ void TopicWatch::look(MonoTime now, bool restarts) {
   next_ = at->first;
 }
 
-void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now) {
+// This clock runs from the first unsuccessful run to the next success, wherever the jobs are.
+void TopicWatch::look_at_runs(job::QueueInspector& inspector, const job::LaneSet& topic,
+                              MonoTime now) {
+  auto& failures = topic.progress.failures.edit();
+  auto& clock = failures.unsuccessful;
+  if (clock.jobs.empty()) return;
+  if (const auto earlier = inherited_.find(topic.name->topic); earlier != inherited_.end()) {
+    clock.runs = std::max(clock.runs, kRunsOfAFailingTopic);
+    clock.age = turn_.wall - std::clamp(earlier->second, WallTime{}, turn_.wall);
+  }
+  if (clock.runs == 0) return;
+  // The success may have had another priority, and so another lane set.
+  const auto figures = topic.queue->figures.find(topic.name->topic);
+  const auto successes = figures != topic.queue->figures.end() ? figures->second.succeeded : 0;
+  if (clock.looked_at == kNever) {
+    clock.looked_at = now;
+    clock.successes = successes;
+  } else if (successes != clock.successes) {
+    clock = {};
+    return;
+  }
+  has_due_jobs_ = true;
+  const Nanos passed = now - std::exchange(clock.looked_at, now);
+  const bool pauses = topic.queue->spec.suspended ||
+                      (topic.running > 0 && inspector.has_run_that_may_succeed(topic));
+  if (!pauses) clock.age += passed;
+  if (clock.runs < kRunsOfAFailingTopic) return;
+  keep(topic,
+       {.cause = TopicCause::kUnsuccessful,
+        .age = std::chrono::floor<Micros>(clock.age),
+        .count = clock.jobs.size()},
+       clock.jobs.contains(failures.last_job) ? failures.last_job : *clock.jobs.rbegin());
+}
+
+void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now,
+                         bool is_due) {
   auto& clock = topic.progress.clock;
   const job::FailureStreak& streak = topic.progress.failures->streak;
   clock.due_since = std::min(clock.due_since, now);
-  job::QueueInspector::AreIdle are_idle;
+  job::QueueInspector::AskWorkers ask;
   if (now - clock.due_since >= kAskAboutWaitAfter)
-    are_idle = [&](const auto& consumers) { return workers_.are_all_idle(now, consumers); };
-  const job::TopicWait wait = inspector.wait_of(topic, are_idle);
+    ask = [&](const auto& consumers) { return workers_.judge(now, consumers, inspector); };
+  const job::TopicWait wait =
+      is_due ? inspector.wait_of(topic, ask) : inspector.wait_at_workers(topic, ask);
+  if (wait.cause == TopicCause::kSuspended && topic.progress.has_lost_job) {
+    Discards& discards = discards_[topic.queue->number];
+    discards.streak.add(now);
+    discards.topic = topic.name->topic;
+  }
   const auto before = std::exchange(clock.found, wait.cause);
   const Nanos passed = now - std::exchange(clock.looked_at, now);
   if (is_excused(wait.cause)) {
@@ -81,26 +126,25 @@ void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& top
   // The failed runs were taken for an excuse while they lasted.
   if (wait.cause == TopicCause::kFailing || wait.cause == TopicCause::kHandedBack)
     clock.age = std::max(clock.age, std::min(streak.wasted(), now - clock.due_since));
-  keep(topic, wait.job);
+  keep(topic,
+       {.cause = clock.cause,
+        .age = std::chrono::floor<Micros>(clock.age),
+        .count = topic.unfinished,
+        .job = wait.hung_run},
+       wait.job);
 }
 
-void TopicWatch::keep(const job::LaneSet& topic, std::uint64_t job) {
-  const auto& clock = topic.progress.clock;
-  const auto age = std::chrono::floor<Micros>(clock.age);
-  auto& longest = found_[{topic.queue->number, clock.cause}];
+void TopicWatch::keep(const job::LaneSet& topic, call::WaitingWork work, std::uint64_t job) {
+  auto& longest = found_[{topic.queue->number, work.cause}];
   const auto same = std::ranges::find(longest, topic.name->topic,
                                       [](const Found& one) -> auto& { return one.work.topic; });
   if (same != longest.end()) {
-    same->work.count += topic.unfinished;
-    same->work.age = std::max(same->work.age, age);
-  } else if (longest.size() < kReportedTopics || age > longest.back().work.age) {
-    longest.push_back({{.cause = clock.cause,
-                        .subject = topic.queue->spec.name,
-                        .age = age,
-                        .count = topic.unfinished,
-                        .topic = topic.name->topic},
-                       job,
-                       *topic.name});
+    same->work.count += work.count;
+    same->work.age = std::max(same->work.age, work.age);
+  } else if (longest.size() < kReportedTopics || work.age > longest.back().work.age) {
+    work.subject = topic.queue->spec.name;
+    work.topic = topic.name->topic;
+    longest.push_back({std::move(work), job, *topic.name});
   } else {
     return;
   }
@@ -114,8 +158,12 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
   for (auto& [key, longest] : std::exchange(found_, {})) {
     for (Found& found : longest) {
       const auto topic = queues.lane_sets().find(found.lane_set);
-      if (found.work.age >= kAskAboutWaitAfter && topic != queues.lane_sets().end()) {
-        found.work.detail = owner_.statistics().why_oldest_waits(topic->second);
+      if (topic == queues.lane_sets().end()) continue;
+      if (found.work.cause == TopicCause::kNoWorker) {
+        owner_.statistics().explain_unconsumed(topic->second, found.work);
+      } else if (found.work.age >= kAskAboutWaitAfter) {
+        if (found.work.cause != TopicCause::kUnsuccessful)
+          found.work.detail = owner_.statistics().why_oldest_waits(topic->second);
         if (found.job != 0) name_job(found);
       }
       waits_.push_back(std::move(found.work));
@@ -129,16 +177,39 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
                       .topic = losses.topic,
                       .loses_jobs = true});
   }
+  std::erase_if(discards_, [&](const auto& one) {
+    return one.second.streak.has_ended(now) || !queues.all().at(one.first).spec.suspended;
+  });
+  for (const auto& [queue, discards] : discards_) {
+    waits_.push_back({.cause = TopicCause::kDiscarded,
+                      .subject = queues.all().at(queue).spec.name,
+                      .age = discards.streak.age(),
+                      .topic = discards.topic});
+  }
+  list_failing_topics();
+}
+
+// An entry keeps its first time, so that the stored list changes only when a topic comes or goes.
+void TopicWatch::list_failing_topics() {
+  inherited_.clear();
+  const auto before = std::exchange(failing_, {});
+  for (const call::WaitingWork& work : waits_) {
+    if (work.cause != TopicCause::kUnsuccessful || work.age < kShortestStall) continue;
+    if (failing_.size() == kStoredFailingTopics) return;
+    const auto known = before.find(work.topic);
+    failing_.emplace(work.topic, known != before.end() ? known->second : turn_.wall - work.age);
+  }
 }
 
 // Uses the job that the previous pass has read.
 void TopicWatch::name_job(Found& found) {
-  const NamedJob& named = jobs_[found.lane_set] = earlier_jobs_[found.lane_set];
+  const LaneSetKey key{found.lane_set, found.work.cause};
+  const NamedJob& named = jobs_[key] = earlier_jobs_[key];
   found.work.job = named.id;
   found.work.error = named.error;
   if (owner_.fetcher().is_fetching(found.job)) return;
-  const auto use = [this, name = found.lane_set](Turn&, const Result<job::JobPtr>& job) {
-    if (const auto at = jobs_.find(name); job && at != jobs_.end())
+  const auto use = [this, key](Turn&, const Result<job::JobPtr>& job) {
+    if (const auto at = jobs_.find(key); job && at != jobs_.end())
       at->second = {(*job)->id, (*job)->error};
   };
   owner_.fetcher().fetch(turn_, found.job, use);

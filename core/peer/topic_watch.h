@@ -1,4 +1,5 @@
-// TopicWatch: measures for how long each topic of an owner has had due jobs without a success.
+// TopicWatch: measures for how long each topic of an owner has been without a success, while it
+// had due jobs or unsuccessful runs.
 //
 // Each clock is a part of a lane set, so it ends with its topic. A pass over all lane sets takes one
 // slice in each look, and keeps only the longest waits of each queue.
@@ -10,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/base/discard_streak.h"
 #include "core/job/owner/views/queue_inspector.h"
 #include "core/peer/worker_poll.h"
 
@@ -21,13 +23,19 @@ namespace headrace::progress {
 
 class TopicWatch final {
  public:
-  TopicWatch(job::JobOwner& owner, Turn& turn, WorkerPoll workers)
-      : owner_(owner), turn_(turn), workers_(std::move(workers)) {}
+  // `failing` is StoreParts::failing_topics. The watch continues those clocks, and keeps the list.
+  TopicWatch(job::JobOwner& owner, Turn& turn, WorkerPoll workers,
+             std::map<std::string, WallTime>& failing)
+      : owner_(owner),
+        turn_(turn),
+        workers_(std::move(workers)),
+        failing_(failing),
+        inherited_(failing) {}
 
   // `now` leaves out the time for which the node stood still. With `restarts`, no wait counts.
   void look(MonoTime now, bool restarts);
   bool is_in_pass() const { return next_.has_value(); }
-  bool is_idle() const { return !has_due_jobs_ && losses_.empty(); }
+  bool is_idle() const { return !has_due_jobs_ && losses_.empty() && discards_.empty(); }
   const std::vector<call::WaitingWork>& waits() const { return waits_; }  // Of the last pass.
 
  private:
@@ -43,25 +51,36 @@ class TopicWatch final {
     call::WaitingWork::Cause cause{};
     std::string topic{};
   };
+  struct Discards {  // Of a suspended queue.
+    DiscardStreak streak{};
+    std::string topic{};
+  };
+  using LaneSetKey = std::pair<job::LaneSetName, call::WaitingWork::Cause>;
   struct NamedJob {
     JobId id{};
     std::string error{};
   };
 
-  void look_at(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now);
-  void keep(const job::LaneSet& topic, std::uint64_t job);
+  void look_at(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now,
+               bool is_due);
+  void look_at_runs(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now);
+  void keep(const job::LaneSet& topic, call::WaitingWork work, std::uint64_t job);
+  void list_failing_topics();
   void end_pass(const job::Queues& queues, MonoTime now);
   void name_job(Found& found);
 
   job::JobOwner& owner_;
   Turn& turn_;
   WorkerPoll workers_;
+  std::map<std::string, WallTime>& failing_;
+  std::map<std::string, WallTime> inherited_;  // Only for the first pass.
   std::optional<job::LaneSetName> next_;
   bool has_due_jobs_ = false;
   // By queue and cause, the longest wait first.
   std::map<std::pair<job::QueueNumber, call::WaitingWork::Cause>, std::vector<Found>> found_;
   std::map<job::QueueNumber, Losses> losses_;
-  std::map<job::LaneSetName, NamedJob> jobs_, earlier_jobs_;
+  std::map<job::QueueNumber, Discards> discards_;
+  std::map<LaneSetKey, NamedJob> jobs_, earlier_jobs_;
   std::vector<call::WaitingWork> waits_;
 };
 

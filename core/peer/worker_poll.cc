@@ -10,20 +10,38 @@ namespace {
 constexpr Millis kAskWorkerEvery{4'000};
 constexpr Millis kAnswerHoldsFor{20'000};
 
+// Returns one of the consumer's runs if all of them hang, and otherwise zero.
+JobId find_hung_run(const std::vector<call::LongRun>& runs, job::ConsumerNumber consumer,
+                    job::QueueInspector& inspector) {
+  JobId found;
+  for (const call::LongRun& run : runs) {
+    if (run.consumer != consumer) continue;
+    if (!inspector.hangs(run.topic, std::min<Micros>(run.age, std::chrono::years{100}))) return {};
+    found = run.job;
+  }
+  return found;
+}
+
 }  // namespace
 
-bool WorkerPoll::are_all_idle(MonoTime now, const std::vector<job::WindowKey>& consumers) {
+job::TopicWait WorkerPoll::judge(MonoTime now, const std::vector<job::WindowKey>& consumers,
+                                 job::QueueInspector& inspector) {
+  using Cause = call::WaitingWork::Cause;
+  job::TopicWait wait{Cause::kWorkersStuck};
   for (const job::WindowKey& key : consumers) {
     const auto [asked, is_new] = nodes_.try_emplace(key.node, Asked{now, now});
     const bool is_due = now >= asked->second.at + kAskWorkerEvery;
     // Only an answer excuses a wait, so a worker that is silent counts as idle.
     if (is_due && asked->second.answered_at < asked->second.at) asked->second.is_silent = true;
     if (is_new || is_due) ask(now, key.node);
-    if (is_new) return true;  // One busy worker is enough, so the others are asked later.
-    if (!asked->second.is_silent && std::ranges::count(asked->second.idle, key.consumer) == 0)
-      return false;
+    if (is_new) break;  // One busy worker is enough, so the others are asked later.
+    const Asked& answer = asked->second;
+    if (answer.is_silent || std::ranges::count(answer.idle, key.consumer) > 0) continue;
+    wait = {.cause = Cause::kHung,
+            .hung_run = find_hung_run(answer.long_runs, key.consumer, inspector)};
+    if (wait.hung_run.is_zero()) return {Cause::kBusyWorkers};
   }
-  return true;
+  return wait;
 }
 
 void WorkerPoll::forget_old_answers(MonoTime now) {
@@ -41,6 +59,7 @@ void WorkerPoll::ask(MonoTime now, const NodeId& node) {
     if (!call::from_bytes(report.progress, progress)) progress = {};
     asked->second.answered_at = now;
     asked->second.is_silent = false;
+    asked->second.long_runs = std::move(progress.long_runs);
     const auto before = std::exchange(asked->second.idle, std::move(progress.idle_consumers));
     if (before.empty() && !asked->second.idle.empty()) found_idle_();
   };

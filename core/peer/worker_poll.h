@@ -11,7 +11,7 @@
 #include <map>
 #include <vector>
 
-#include "core/job/dispatch/dispatcher.h"
+#include "core/job/owner/views/queue_inspector.h"
 #include "core/router/call_router.h"
 
 namespace headrace::progress {
@@ -23,13 +23,16 @@ class WorkerPoll final {
       : router_(router), found_idle_(std::move(found_idle)) {}
 
   // Judges by the answers so far, and asks again where an answer is missing or old.
-  bool are_all_idle(MonoTime now, const std::vector<job::WindowKey>& consumers);
+  // See QueueInspector::AskWorkers.
+  job::TopicWait judge(MonoTime now, const std::vector<job::WindowKey>& consumers,
+                       job::QueueInspector& inspector);
   void forget_old_answers(MonoTime now);
 
  private:
   struct Asked {
     MonoTime at{}, answered_at{};  // `answered_at` is when the last answered question was asked.
     std::vector<job::ConsumerNumber> idle{};
+    std::vector<call::LongRun> long_runs{};
     bool is_silent = true;
   };
 

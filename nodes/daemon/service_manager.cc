@@ -41,6 +41,15 @@ std::string status_assignment(std::string_view status) {
 
 }  // namespace
 
+bool runs_as_service() {
+  static const bool answer = [] {
+    const char* pid = std::getenv("SYSTEMD_EXEC_PID");
+    return std::getenv("NOTIFY_SOCKET") != nullptr ||
+           (pid != nullptr && pid == std::to_string(::getpid()));
+  }();
+  return answer;
+}
+
 ServiceManager::ServiceManager() : watchdog_(take_watchdog()) {
   auto path = take_variable("NOTIFY_SOCKET");
   if (path.size() < 2 || path.size() >= sizeof(address_.sun_path)) return;

@@ -19,6 +19,9 @@
 
 namespace headrace::daemon {
 
+// Whether systemd runs this process as a service. The first call must precede any ServiceManager.
+bool runs_as_service();
+
 class ServiceManager final {
  public:
   // Removes the protocol's variables from the environment, so that commands do not inherit them.

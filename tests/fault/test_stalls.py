@@ -287,6 +287,68 @@ def runs_that_miss_their_deadlines(farm):
     return anvil, cure
 
 
+def beside_a_healthy_task(farm, handler):
+    """Returns a worker with the tasks `frame` and `mail`, and keeps adding jobs for `mail`."""
+    node, over = farm.worker(handler, parallel=2), threading.Event()
+    node.consume("mail", lambda _: None)
+
+    def add_mails():
+        while not over.wait(0.5):
+            node.jobs.add("mail")
+
+    thread = threading.Thread(target=add_mails)
+    thread.start()
+    farm.callback(thread.join)
+    farm.callback(over.set)
+    return node
+
+
+def task_that_always_fails(farm):
+    anvil, repaired = farm.ready_daemon("anvil"), farm.event()
+    farm.run("queue set default max_backoff=4s max_attempts=100")
+    beside_a_healthy_task(farm, lambda _: 1 // repaired.is_set()).jobs.add("frame")
+
+    def cure(troubles):
+        assert "ZeroDivisionError" in troubles["jobs.failing"]["message"]
+        assert troubles["jobs.failing"]["severity"] == "warning"
+        repaired.set()
+
+    return anvil, cure
+
+
+def slots_that_hang_on_a_lock(farm):
+    anvil, unlocked = farm.ready_daemon("anvil"), threading.Event()
+    node = beside_a_healthy_task(farm, lambda job: job.params and unlocked.wait() and None)
+    farm.callback(unlocked.set)
+    for job in node.jobs.add_many([{"topic": "frame"}] * 100):
+        job.result(PATIENCE)
+    node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * 5)
+    return anvil, lambda _: unlocked.set()
+
+
+def mistyped_registration(farm):
+    anvil, over = farm.ready_daemon("anvil"), threading.Event()
+    node = headrace.Node(data=farm.folder / "office", join=anvil.endpoint, beacon=False)
+    farm.enter_context(node).subscribe("mail", lambda _: None, durable="mailer")
+    wait_for(lambda: "mailer" in farm.run("outbox list"), PATIENCE)
+
+    def publish():
+        while not over.wait(1):
+            farm.run("pub order.paid --durable")
+            farm.run("pub mail.sent --durable")
+
+    thread = threading.Thread(target=publish)
+    thread.start()
+    farm.callback(thread.join)
+    farm.callback(over.set)
+
+    def cure(troubles):
+        assert troubles["work.discarded"]["subject"] == "order.paid"
+        node.subscribe("order", lambda _: None, durable="billing")
+
+    return anvil, cure
+
+
 class Stall(NamedTuple):
     cause: Callable
     troubles: tuple[str, ...]
@@ -296,37 +358,47 @@ class Stall(NamedTuple):
 
 
 STALLS = [
-    Stall(hung_disk, ("store.stalled",), "Store", is_ready=False, is_logged_at_once=True),
-    Stall(handlers_past_their_time_limit, ("worker.stuck", "queue.stalled"), "Queue"),
-    Stall(parents_that_hand_back, ("queue.stalled",), "Queue"),
-    Stall(failing_job_in_an_order, ("queue.stalled",), "Queue"),
-    Stall(skipping_schedule, ("schedule.stalled",), "Schedule"),
-    Stall(schedule_that_skips_at_another_owner, ("schedule.stalled",), "Schedule"),
-    Stall(schedule_that_cancels_each_run, ("schedule.stalled",), "Schedule"),
-    Stall(runs_that_miss_their_deadlines, ("queue.stalled", "jobs.failed"), "Queue"),
-    Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
-    Stall(hung_webhook, ("durable.stalled",), "Delivery"),
-    Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
-    Stall(relays_that_pass_the_lease, ("relay.stalled", "queue.full", "jobs.unconsumed"), "Relay"),
+    Stall(hung_disk, ("store.stalled",), "StoreStalled", is_ready=False, is_logged_at_once=True),
+    Stall(handlers_past_their_time_limit, ("worker.stuck", "queue.stalled"), "QueueStalled"),
+    Stall(parents_that_hand_back, ("queue.stalled",), "QueueStalled"),
+    Stall(failing_job_in_an_order, ("queue.stalled",), "QueueStalled"),
+    Stall(skipping_schedule, ("schedule.stalled",), "ScheduleStalled"),
+    Stall(schedule_that_skips_at_another_owner, ("schedule.stalled",), "ScheduleStalled"),
+    Stall(schedule_that_cancels_each_run, ("schedule.stalled",), "ScheduleStalled"),
+    Stall(runs_that_miss_their_deadlines, ("queue.stalled", "jobs.failed"), "QueueStalled"),
+    Stall(corrected_clock, ("schedule.stalled",), "ScheduleStalled", is_logged_at_once=True),
+    Stall(hung_webhook, ("durable.stalled",), "DeliveryStalled"),
+    Stall(locked_outbox_table, ("relay.stalled",), "RelayStalled"),
+    Stall(
+        relays_that_pass_the_lease,
+        ("relay.stalled", "queue.full", "jobs.unconsumed"),
+        "RelayStalled",
+    ),
     Stall(
         owner_that_takes_no_jobs,
         ("host.stranded", "disk.full", "jobs.unconsumed"),
-        "Host",
+        "HostStalled",
         is_ready=False,
     ),
-    Stall(forgotten_host, ("host.forgotten",), "Host", is_ready=False, is_logged_at_once=True),
+    Stall(task_that_always_fails, ("jobs.failing",), "TopicFailing"),
+    Stall(slots_that_hang_on_a_lock, ("queue.stalled",), "QueueStalled"),
+    Stall(mistyped_registration, ("work.discarded",), "WorkDiscarded"),
+    Stall(
+        forgotten_host, ("host.forgotten",), "HostStalled", is_ready=False, is_logged_at_once=True
+    ),
 ]
 
 
 def stall_gauges(daemon):
     status, text = daemon.get("/metrics")
     assert status == 200, text
-    return {name: age for name, age in samples(text).items() if "_stalled_" in name}
+    kinds = ("headrace_stalled_", "headrace_failing_topic_", "headrace_discarded_work_")
+    return {name: age for name, age in samples(text).items() if name.startswith(kinds)}
 
 
 def check_alerts(farm, gauges, alert):
     """Gives the rules these gauges, as they would grow in ten more minutes."""
-    expected = [{"labels": f'{{alertname="Headrace{alert}Stalled"}}', "value": 1}]
+    expected = [{"labels": f'{{alertname="Headrace{alert}"}}', "value": 1}]
     firing = 'sum by (alertname) (ALERTS{alertstate="firing"})'
     test = {
         "interval": "1m",
@@ -390,6 +462,49 @@ def check_restarting_worker(farm):
     wait_for(is_named_during_a_run, PATIENCE)
 
 
+def check_long_runs_that_have_succeeded_before(farm):
+    """A run makes its schedule skip, and a callback delays its inbox."""
+    anvil, ended = farm.ready_daemon("anvil"), []
+
+    def take_long(_):
+        over.wait(MAX_WAIT + 4)
+        ended.append(True)
+
+    node = headrace.Node(data=farm.folder / "office", join=anvil.endpoint, beacon=False)
+    farm.enter_context(node).subscribe("report", take_long, durable="printer")
+    farm.worker(take_long)
+    over = farm.event()
+    for _ in range(3):
+        node.publish("report", durable=True)
+    farm.run("schedule set long 'every 1s' --job frame")
+    wait_for(lambda: len(ended) == 2, PATIENCE)
+    farm.expect([], PATIENCE)
+
+    def stays_well():
+        assert farm.troubles() == {}
+        return len(ended) >= 4
+
+    wait_for(stays_well, PATIENCE, interval=1)
+
+
+def check_failing_task_after_a_failover(farm):
+    hosts = {name: farm.ready_daemon(name) for name in ("anvil", "birch", "cedar")}
+    farm.run("replicas create main anvil birch cedar", timeout=PATIENCE)
+    farm.run("queue set default backoff=1h")
+    node = farm.worker(lambda _: 1 // 0)
+    node.jobs.add_many([{"topic": "frame"}] * 3)
+    farm.expect(["jobs.failing"], PATIENCE)
+    wait_for(
+        lambda: "failing" in farm.run("settings list --prefix $owner."), PATIENCE, interval=0.5
+    )
+    (replicas,) = json.loads(farm.run("status --json", code=None))["replica_sets"]
+    primary = hosts[replicas["primary"]]
+    farm.daemons.remove(primary)
+    primary.kill()
+    wait_for(lambda: "replicas.degraded" in farm.troubles(), PATIENCE, interval=1)
+    wait_for(lambda: "jobs.failing" in farm.troubles(), PATIENCE, interval=1)
+
+
 def check_one_status_of_an_idle_store(farm):
     anvil = farm.ready_daemon("anvil")
     overwrite(anvil.disk, HUNG)
@@ -447,6 +562,8 @@ CHECKS = {
     "busy_farm": lambda farm: check_busy_farm(farm, NAMED_WITHIN - 5),
     "one_status_of_an_idle_store": check_one_status_of_an_idle_store,
     "slow_disk": check_slow_disk,
+    "long_runs_that_have_succeeded_before": check_long_runs_that_have_succeeded_before,
+    "failing_task_after_a_failover": check_failing_task_after_a_failover,
     "restarting_worker": check_restarting_worker,
     "paused_relay": check_paused_relay,
     "readiness_of_a_set": check_readiness_of_a_set,

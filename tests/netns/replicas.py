@@ -5,6 +5,7 @@ begins at node 1.
 """
 
 import contextlib
+import json
 import os
 import sys
 import time
@@ -13,7 +14,9 @@ from network import Network
 
 # isort: split
 from harness import LIBC, Programs, main
+from processes import run
 from replica_harness import PATIENCE, Cluster, under_load
+from waiting import wait_for
 
 CLONE_NEWNET = 0x40000000
 # Two of the longest election timeouts, which are 3.5 s.
@@ -64,6 +67,17 @@ def replica_link(folder):
         assert any(keeps_its_term_with_a_cut_link(*site) for _ in range(2))
 
 
+def status_prefers_the_quorum(hosts):
+    """Asks the host that is cut off first."""
+    endpoints = ",".join(host.endpoint for host in hosts)
+
+    def shows_a_working_set():
+        status = json.loads(run("status", "--json", "--node", endpoints, code=None).stdout)
+        return [one["state"] for one in status.get("replica_sets", [])] == ["degraded"]
+
+    wait_for(shows_a_working_set, PATIENCE, interval=0.5)
+
+
 def replica_partition(folder):
     """A primary that only its producers and workers can still reach is replaced.
 
@@ -77,6 +91,7 @@ def replica_partition(folder):
             network.partition([cut], [other for other in (1, 2, 3) if other != cut])
             cluster.wait_primary(cluster.others(primary))
             load.goes_on()
+            status_prefers_the_quorum([primary, *cluster.others(primary)])
             network.heal()
 
 

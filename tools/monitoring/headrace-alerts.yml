@@ -183,8 +183,28 @@ groups:
           summary: Failed jobs in the queue {{ $labels.queue }} wait for you ({{ $value }}).
           description: List them with `headrace job list --failed --everywhere`, and retry or remove them.
 
+      - alert: HeadraceTopicFailing
+        expr: headrace_failing_topic_seconds >= 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The jobs of a topic at {{ $labels.instance }} keep failing, and none succeeds.
+          description: Run `headrace status`, which names the topic and the last error.
+
+      - alert: HeadraceWorkDiscarded
+        expr: headrace_discarded_work_seconds >= 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs or durable events are discarded steadily at {{ $labels.instance }}.
+          description: Run `headrace status`, which names the queue or the topic, and the reason.
+
       - alert: HeadraceNoConsumer
-        expr: sum by (job, queue) (headrace_queue_jobs_unconsumed unless headrace_queue_suspended == 1) > 0
+        expr: >-
+          sum by (job, queue) (headrace_queue_jobs_unconsumed unless headrace_queue_suspended == 1
+          unless headrace_queue_oldest_wait_seconds < headrace_queue_target_wait_seconds) > 0
         for: 10m
         labels:
           severity: warning
@@ -202,7 +222,9 @@ groups:
           description: Their workflows can never finish. Run `headrace status`, which names the jobs and the remedy.
 
       - alert: HeadraceJobsWaitLong
-        expr: max by (job, queue) (headrace_queue_oldest_wait_seconds unless headrace_queue_suspended == 1) > 3600
+        expr: >-
+          max by (job, queue) (headrace_queue_oldest_wait_seconds unless headrace_queue_suspended == 1
+          unless headrace_queue_oldest_wait_seconds < headrace_queue_target_wait_seconds) > 3600
         for: 5m
         labels:
           severity: warning

@@ -6,8 +6,39 @@
 
 namespace headrace::job {
 
+namespace {
+
+constexpr Millis kIdleAfter{3'000};  // A shorter pause may be only the gap between two jobs.
+
+}  // namespace
+
+// Only an owner knows how long the successes of a topic take, so the owner judges these runs.
+void JobIntake::report_long_runs(MonoTime now, call::ProgressReport& report) const {
+  std::map<ConsumerNumber, std::map<std::string_view, const Running*>> youngest;
+  std::set<ConsumerNumber> excused;
+  for (const auto& [run, running] : running_) {
+    if (running.refused || running.late || now - consumers_.at(running.consumer).moved < kIdleAfter)
+      continue;
+    const Terms& terms = *running.job->terms;
+    if (running.waits || terms.time_limit + terms.soft_time_limit != Millis{})
+      excused.insert(running.consumer);
+    const Running*& known = youngest[running.consumer][running.job->topic];
+    if (known == nullptr ||
+        std::pair(running.since, running.job->id) > std::pair(known->since, known->job->id))
+      known = &running;
+  }
+  for (const auto& [number, runs] : youngest) {
+    if (excused.contains(number) || report.long_runs.size() + runs.size() > call::LongRun::kMost)
+      continue;
+    for (const auto& [topic, run] : runs) {
+      report.long_runs.push_back(
+          {number, std::string(topic), std::chrono::floor<Micros>(now - run->since), run->job->id});
+    }
+  }
+}
+
 void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) const {
-  constexpr Millis kIdleAfter{3'000};  // A shorter pause may be only the gap between two jobs.
+  report_long_runs(now, report);
   struct Ended {
     unsigned count = 0;
     const Running* oldest = nullptr;

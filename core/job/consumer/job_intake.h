@@ -316,6 +316,9 @@ class JobIntake final {
   void keep_alone(const Now& now, Running& waiter);
   void check_stall(const Now& now, const HeldJob& job) const;
 
+  // intake_progress.cc
+  void report_long_runs(MonoTime now, call::ProgressReport& report) const;
+
   // invariants.cc
   void consumer_invariants(const Consumer& consumer) const;
 

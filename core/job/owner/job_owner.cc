@@ -72,6 +72,8 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     lane = &queues_.restore(job.lane, whole ? whole->lane_name() : LaneName{});
     if (whole) Journal::put_lane(turn, lane->number, lane->name());
   }
+  if (!job.waits() && job.attempts + job.extended->silent_ends > 0)
+    lane->lane_set.progress.note_unsuccessful(job.number);
   if (job.extended) waiting_.timers().watch_expiry(turn, job, true);
   if (job.in_workflow()) whole ? workflows().on_added(*whole) : workflows().on_found(job);
   if (job.in_workflow() && whole) storage_.journal().segments().workflows().add(*whole);

@@ -1,6 +1,8 @@
 // What a lane set records about its progress. core/peer/topic_watch.h runs the clock.
 #pragma once
 
+#include <set>
+
 #include "core/base/rare.h"
 #include "core/call/progress_report.h"
 #include "core/job/failure_streak.h"
@@ -8,7 +10,18 @@
 namespace headrace::job {
 
 struct TopicProgress {
+  // The unsuccessful runs since the last success. They count while one of their jobs is unfinished.
+  struct Unsuccessful {
+    static constexpr std::size_t kMostJobs = 1024;  // Further jobs are noted as these finish.
+
+    std::set<std::uint64_t> jobs{};
+    std::uint64_t runs = 0;
+    Nanos age{};
+    MonoTime looked_at = kNever;
+    std::uint64_t successes = 0;  // The topic's count at the first look.
+  };
   struct Failures {
+    Unsuccessful unsuccessful{};
     FailureStreak streak{};
     std::uint64_t last_job = 0;
     MonoTime loops_until = MonoTime::min();  // Until then, a job counts as handed back repeatedly.
@@ -24,9 +37,23 @@ struct TopicProgress {
     has_succeeded = true;
     if (failures) failures = {};
   }
-  void on_failure(MonoTime now, Nanos took, std::uint64_t job) {
+  // `is_planned`: the handler has stated the time of the job's first retry.
+  void on_failure(MonoTime now, Nanos took, std::uint64_t job, bool is_planned = false) {
     failures.edit().streak.add(now, took);
     failures.edit().last_job = job;
+    if (is_planned) return;
+    ++failures.edit().unsuccessful.runs;
+    note_unsuccessful(job);
+  }
+  void note_unsuccessful(std::uint64_t job) {
+    Failures& all = failures.edit();
+    if (all.last_job == 0) all.last_job = job;
+    if (all.unsuccessful.jobs.size() < Unsuccessful::kMostJobs) all.unsuccessful.jobs.insert(job);
+  }
+  void on_job_left(std::uint64_t job) {
+    if (!failures) return;
+    Unsuccessful& all = failures.edit().unsuccessful;
+    if (all.jobs.erase(job) > 0 && all.jobs.empty()) all = {};
   }
 
   Rare<Failures> failures{};

@@ -8,6 +8,7 @@
 #include "core/store/space.h"
 #include "nodes/daemon/status/status_leaves.h"
 #include "nodes/daemon/status/status_security.h"
+#include "nodes/daemon/status/status_services.h"
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -211,15 +212,18 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.queues = queues_of(survey);
   status.workflows = count_workflows(survey);
   count_durable_events(survey, status);
-  status.troubles = find_troubles(survey, status.queues, criteria);
-  for (const auto find :
-       {find_failing_workers, find_security_troubles, find_single_disk_work, find_stuck_workflows,
-        find_outdated_relays, find_table_troubles, find_unserved_leaves}) {
-    for (Trouble& found : find(survey, criteria))
+  const auto sort_in = [&](std::vector<Trouble> troubles) {
+    for (Trouble& found : troubles)
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));
-  }
+  };
+  sort_in(find_troubles(survey, status.queues, criteria));
+  for (const auto find :
+       {find_failing_workers, find_security_troubles, find_single_disk_work, find_stuck_workflows,
+        find_outdated_relays, find_table_troubles, find_unserved_leaves})
+    sort_in(find(survey, criteria));
   add_stalls(survey, criteria, status);
+  for (Trouble& trouble : status.troubles) fit_service_commands(survey, trouble);
   std::ranges::stable_sort(status.troubles, std::greater(), &Trouble::severity);
   if (!status.troubles.empty()) status.severity = status.troubles.front().severity;
   if (survey.schedules) status.schedules = count_schedules(*survey.schedules, status.troubles);

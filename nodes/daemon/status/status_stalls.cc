@@ -99,8 +99,25 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
       return trouble("worker.stuck", work.count >= work.total, node,
                      {{"To find processes that wait for a disk or a mount (state D), on that host",
                        "ps -eo state,pid,wchan,args"}});
+    case Part::kTopic:
+      return trouble("jobs.failing", false, work.subject,
+                     {work.job.is_zero() ? show_queue : show_job});
+    case Part::kDiscards:
+      if (work.cause == StallCause::kDiscarded) {
+        return trouble("work.discarded", false, work.subject,
+                       {{"To continue", command("queue resume " + word)}});
+      }
+      return trouble("work.discarded", false, work.subject,
+                     {{"To compare the topics of the durable registrations",
+                       command_at(member, "outbox list")}});
     case Part::kQueue:
       if (work.job.is_zero()) return trouble("queue.stalled", true, work.subject, {show_queue});
+      if (work.cause == StallCause::kHung) {
+        return trouble("queue.stalled", true, work.subject,
+                       {show_job,
+                        {"If that job will never finish, to kill its handler",
+                         command("job stop " + work.job.hex() + " --kill-after 0")}});
+      }
       if (work.cause != StallCause::kBehindFailures)
         return trouble("queue.stalled", true, work.subject, {show_job, show_queue});
       return trouble("queue.stalled", true, work.subject,

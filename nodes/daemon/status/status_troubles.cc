@@ -65,10 +65,11 @@ class TroubleFinder final : Finder {
     }
   }
 
-  // A daemon that starts on an empty disk is a new node with the old name.
+  // A daemon that starts on an empty disk is a new node with the old name or address.
   const SurveyedNode* namesake_of(const OwnerInfo& owner) const {
     const auto found = std::ranges::find_if(survey_.nodes, [&](const SurveyedNode& node) {
-      return node.member.name == owner.name && node.member.has_store && is_live(node.member);
+      return (node.member.name == owner.name && node.member.has_store && is_live(node.member)) ||
+             (node.report && std::ranges::count(node.report->namesakes, owner.id) > 0);
     });
     return found == survey_.nodes.end() ? nullptr : &*found;
   }
@@ -126,7 +127,9 @@ class TroubleFinder final : Finder {
     } else if (namesake == nullptr) {
       remedies.push_back({"To start its service, on that host", "systemctl start headrace"});
     } else {
-      message += " Another node named " + owner.name + " is online, with another data directory.";
+      const std::string& name = namesake->member.name;
+      message += " Another node named " + name + " is online" +
+                 (name == owner.name ? "" : " at its address") + ", with another data directory.";
     }
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {
@@ -142,6 +145,10 @@ class TroubleFinder final : Finder {
                       {"To restore its data from a backup or a copy, after you have stopped the "
                        "other node",
                        "headrace store restore BACKUP --config /etc/headrace/node.toml"});
+      remedies.insert(remedies.begin(),
+                      {"If the other node was started in the wrong folder or without its volume, "
+                       "stop that node, and start it on the old data directory",
+                       "headrace node --data OLD_DIR"});
     }
     if (is_home && !knows_cause)
       remedies.push_back(

@@ -6,7 +6,6 @@
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/base/words.h"
-#include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/daemon/status/status_forward.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -54,6 +53,10 @@ class WorkChecker final : Finder {
     return waits;
   }
 
+  Millis longest_wait_in(const QueueInfo& queue) const {
+    return std::max(criteria_.max_wait, spec_of(queue).target_wait);
+  }
+
   void check_queue(const QueueStatus& queue) {
     const JobFigures& figures = queue.figures;
     const auto word = shell_word(queue.name);
@@ -90,121 +93,67 @@ class WorkChecker final : Finder {
         {{"To see its workers and limits", command("queue show " + shell_word(queue.name))}});
   }
 
-  std::vector<std::string> consumed_topics() const {
-    std::vector<std::string> topics;
+  // The owner's own account of why no worker takes a topic. Null in the topic's first second.
+  const Work* reason_for(const std::string& queue, const std::string& topic) const {
     for (const SurveyedNode& node : survey_.nodes) {
-      if (!node.report) continue;
-      for (const auto& consumer : node.report->consumers) topics.push_back(consumer.topics);
-    }
-    return topics;
-  }
-
-  // A worker that consumes the topic, on a drained host if possible. Null if there is none.
-  const Member* worker_for(const std::string& topic) const {
-    const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
-      const auto pattern = TopicPattern::parse(consumer.topics);
-      return pattern && Topic::check(topic) && pattern->matches(topic);
-    };
-    const Member* found = nullptr;
-    for (const SurveyedNode& node : survey_.nodes) {
-      if ((found == nullptr || node.member.draining) && node.report &&
-          std::ranges::any_of(node.report->consumers, consumes))
-        found = &node.member;
-    }
-    return found;
-  }
-
-  // The workers that have followed a daemon, and that no live node of the same name has replaced.
-  std::map<std::string, const Member*> offline_workers() const {
-    std::map<std::string, const Member*> workers;
-    for (const SurveyedNode& node : survey_.nodes) {
-      const Member& member = node.member;
-      if (!is_live(member) && !member.has_store && member.host != member.name)
-        workers[display_name(member)] = &member;
-    }
-    for (const SurveyedNode& node : survey_.nodes) {
-      if (is_live(node.member)) workers.erase(display_name(node.member));
-    }
-    return workers;
-  }
-
-  // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
-  void advise_on_topic(const QueuePart& topic, const std::string& why, std::string& message,
-                       std::vector<Remedy>& remedies) const {
-    if (const Member* worker = worker_for(topic.name)) {
-      if (!worker->draining) {
-        message += " Worker " + display_name(*worker) + " consumes that topic" +
-                   (why.empty() ? "" : ", but " + why) + '.';
-        return;
+      if (!node.progress) continue;
+      for (const Work& work : node.progress->waits) {
+        if (work.cause == Work::Cause::kNoWorker && work.subject == queue && !work.detail.empty() &&
+            work.topic == fit_text(topic, Work::kSubjectBytes))
+          return &work;
       }
-      const auto host = host_of(worker->name, worker->tags);
-      message += " Host " + host + " has a worker for that topic, but is drained.";
-      return remedies.push_back(
-          {"To use that host again", command("host resume " + shell_word(host))});
     }
-    const auto consumed = consumed_topics();
-    const auto similar = closest_word(topic.name, consumed);
-    const auto offline = offline_workers();
-    const bool has_run = topic.figures.run.count > 0;
-    if (!has_run && !similar.empty() && similar != topic.name)
-      message += " Did you mean " + similar + '?';
-    // An owner forgets its runs when it restarts, and an offline worker's topics are not known.
-    if (!has_run && !consumed.empty() && offline.empty()) {
-      return remedies.push_back(
-          {"If the topic is a mistake",
-           command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
+    return nullptr;
+  }
+
+  void add_reason(const Work& work, std::string& message, std::vector<Remedy>& remedies) const {
+    const auto related = shell_word(work.related);
+    if (work.reason != "no_worker") {
+      message += " The reason is that " + work.detail + '.';
+    } else if (!work.related.empty() && work.related != work.topic) {
+      message += " Did you mean " + work.related + '?';
     }
-    if (consumed.empty()) message += " No worker is running in the cluster.";
-    if (!offline.empty()) {
-      const auto& [name, worker] = *offline.begin();
-      message +=
-          " Worker " + name +
-          (offline.size() == 1 ? " is"
-                               : " and " + std::to_string(offline.size() - 1) + " more are") +
-          " offline.";
+    if (work.reason == "drained") {
+      remedies.push_back({"To use that host again", command("host resume " + related)});
+    } else if (work.reason == "suspended") {
+      remedies.push_back({"To use that node again", command("queue resume --at " + related)});
+    } else if (work.reason == "lost" || work.reason == "no_worker") {
+      message += " The jobs run as soon as you start a worker for them.";
       remedies.push_back({"To see which workers are offline", command("members --all")});
-      // The unit of the Debian package names its worker HOST/INSTANCE.
-      const auto slash = worker->name.find('/');
-      if (offline.size() == 1 && slash != std::string::npos) {
-        remedies.push_back(
-            {"If that worker takes these jobs and is a systemd service, on its host",
-             "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
-      }
     }
-    message += " The jobs run as soon as you start a worker for them.";
   }
 
   // The topics of a queue that no worker takes, over all owners.
   struct Unconsumed {
     std::set<std::string> topics{};
     QueuePart worst{};
-    std::string why{};
     std::optional<Micros> age{}, losses{};  // Empty below the limit.
   };
 
   void add_unconsumed(const SurveyedNode& node, const QueueInfo& queue, Unconsumed& all) {
-    const auto note = [&](const std::string& topic, Micros age, const std::string& why = {}) {
+    const auto note = [&](const std::string& topic, Micros age) {
       stuck_topics_.insert(topic);
       if (all.age >= age) return;
       const auto part = std::ranges::find(queue.topics, topic, &QueuePart::name);
       all.worst = part != queue.topics.end() ? *part : QueuePart{topic};
       all.age = age;
-      all.why = why;
     };
+    const Millis limit = longest_wait_in(queue);
     const auto waits = long_waits(node, Work::Cause::kNoWorker, queue.name);
     for (const Work& work : waits.value_or(std::vector<Work>{})) {
       if (work.loses_jobs) all.losses = std::max(all.losses, std::optional(work.age));
-      if (work.loses_jobs || queue.figures.unconsumed > 0) note(work.topic, work.age, work.detail);
+      if (work.loses_jobs || (queue.figures.unconsumed > 0 && work.age >= limit))
+        note(work.topic, work.age);
     }
     for (const QueuePart& topic : queue.topics) {
       const auto& age = topic.figures.oldest_unconsumed;
       if (age) all.topics.insert(topic.name);
-      if (!age || *age < criteria_.max_wait) continue;
+      if (!age || *age < limit) continue;
       if (!waits) note(topic.name, *age);
       if (all.age) stuck_topics_.insert(topic.name);
     }
     if (const auto& age = queue.figures.oldest_unconsumed;
-        !waits && queue.topics.empty() && age && *age >= criteria_.max_wait)
+        !waits && queue.topics.empty() && age && *age >= limit)
       note({}, *age);
   }
 
@@ -232,7 +181,8 @@ class WorkChecker final : Finder {
     }
     std::vector<Remedy> remedies{
         {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
-    if (Topic::check(all.worst.name)) advise_on_topic(all.worst, all.why, message, remedies);
+    if (const Work* work = reason_for(queue.name, all.worst.name))
+      add_reason(*work, message, remedies);
     add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
   }
 
@@ -241,7 +191,12 @@ class WorkChecker final : Finder {
     const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
     const auto length = queue.figures.queued + queue.figures.delayed - parents;
     if (spec.drop_oldest || length < spec.max_length) return;
-    add("queue.full", kWarning, queue.name,
+    // A producer that adds a bulk of jobs keeps the queue full on purpose.
+    const JobFigures& figures = queue.figures;
+    const bool flows = figures.succeeded_last_hour > 0 && figures.unconsumed == 0 &&
+                       !spec.suspended && figures.oldest &&
+                       *figures.oldest < longest_wait_in(queue);
+    add("queue.full", flows ? Severity::kOk : kWarning, queue.name,
         "Queue " + queue.name + " has reached its max_length of " +
             std::to_string(spec.max_length) + " at " + node.member.name +
             ", so it refuses new jobs there.",

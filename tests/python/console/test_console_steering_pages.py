@@ -263,9 +263,8 @@ def test_the_buttons_of_remedies_end_the_troubles_of_jobs(ui: Ui, node: headrace
     remedy(page, "max_length of 1", "Edit limits").click()
     ui.expect(page.get_by_label("max_length")).to_have_value("2")
     ui.confirm(page, "Save the limits")
-    remedy(page, "No worker takes", "Stop the jobs").click()
-    ui.confirm(page, "Stop 1 job")
-    assert typo.info().state == "STOPPED"
+    ui.shows_as_text(page, "No worker takes")
+    typo.stop()
     remedy(page, "failed for good", "Retry the jobs").click()
     asks(ui, page, name)
     ui.confirm(page, "Retry 1 job")

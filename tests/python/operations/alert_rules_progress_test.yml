@@ -109,6 +109,34 @@ tests:
         exp_samples:
           - {labels: '{instance="a", severity="critical"}', value: 1}
 
+  - name: A topic that keeps failing raises a warning until it succeeds
+    interval: 1m
+    input_series:
+      - series: headrace_failing_topic_seconds{job="headrace", instance="a"}
+        values: 59 59 60 0 60+60x2 0
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadraceTopicFailing, exp_alerts: []}
+      - {eval_time: 7m, alertname: HeadraceTopicFailing, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceTopicFailing", alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: Work that is discarded steadily raises a warning
+    interval: 1m
+    input_series:
+      - series: headrace_discarded_work_seconds{job="headrace", instance="a"}
+        values: 59 59 60 0 60+60x2 0
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadraceWorkDiscarded, exp_alerts: []}
+      - {eval_time: 7m, alertname: HeadraceWorkDiscarded, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceWorkDiscarded", alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
   - name: A clock that stays 5 s off raises an alert, and one that is 4 s off does not
     interval: 1m
     input_series:

@@ -92,9 +92,15 @@ tests:
         exp_samples:
           - {labels: '{queue="render", severity="warning"}', value: 1}
 
-  - name: Jobs without a consumer raise an alert unless their queue is suspended
+  - name: Jobs without a consumer raise an alert unless their queue is suspended or within its target
     interval: 1m
     input_series:
+      - series: headrace_queue_jobs_unconsumed{job="headrace", instance="a", queue="burst"}
+        values: 1x10
+      - series: headrace_queue_oldest_wait_seconds{job="headrace", instance="a", queue="burst"}
+        values: 0+60x10
+      - series: headrace_queue_target_wait_seconds{job="headrace", instance="a", queue="burst"}
+        values: 3600x10
       - series: headrace_queue_jobs_unconsumed{job="headrace", instance="a", queue="render"}
         values: 1x10
       - series: headrace_queue_suspended{job="headrace", instance="a", queue="render"}

@@ -70,6 +70,11 @@ class Site:
         """Waits until exactly these troubles are shown, and returns them by code."""
         return troubles(self.wait(lambda status: set(troubles(status)) == set(codes), *options))
 
+    def unconsumed(self, reason):
+        """Waits for the owner's reason, which follows the trouble within a second."""
+        self.wait(lambda status: reason in str(status), "--max-wait=0s")
+        return self.expect("jobs.unconsumed")["jobs.unconsumed"]
+
     def apply(self, trouble, words, *more):
         """Runs the one remedy that has these words."""
         (command,) = (one["command"] for one in trouble["remedies"] if words in one["command"])
@@ -288,8 +293,7 @@ def test_failed_jobs_and_their_worker_are_warnings(site):
     site.run("host drain birch")
     site.apply(found["worker.failing"], "job retry", "--yes")
 
-    waiting = site.expect("jobs.unconsumed")["jobs.unconsumed"]
-    assert "Host birch has a worker for that topic, but is drained." in waiting["message"]
+    waiting = site.unconsumed("consumes frame, but its host birch is drained.")
     site.apply(waiting, "host resume")
     site.wait(lambda status: status["queues"][0]["unhandled"] == 10)
     site.apply(found["jobs.failed"], "job retry", "--yes")
@@ -304,39 +308,70 @@ def test_jobs_that_no_worker_takes_are_a_warning_after_a_while(site):
     site.worker("render", "render.frame", "true")
     site.add("rendr.frame")
     site.expect(options=("--max-wait", "1h"))
-    trouble = site.expect("jobs.unconsumed")["jobs.unconsumed"]
+    trouble = site.unconsumed("Did you mean render.frame?")
     assert "1 job of queue default at rendr.frame" in trouble["message"]
-    assert "Did you mean render.frame?" in trouble["message"]
     assert "rendr.frame" in site.apply(trouble, "queue show")
-    site.apply(trouble, "job stop", "--yes")
+    assert "job stop" not in str(trouble)
+    site.run("queue set default target_wait=1h")
     site.expect()
 
 
-def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
+def test_the_last_worker_of_a_topic_is_named(site):
     worker = site.worker("birch/render", "frame", "true")
-    other = site.worker("birch/film", "frames", "true")  # Its topic makes "frame" look like a slip.
+    site.worker("birch/film", "frames", "true")  # Its topic makes "frame" look like a slip.
+    site.run("job add frame --wait 50")
     worker.stop()
     site.add("frame")
-    site.wait(lambda status: "birch/render is offline" in str(status), "--max-wait=0s")
-    trouble = site.expect("jobs.unconsumed")["jobs.unconsumed"]
-    commands = [remedy["command"] for remedy in trouble["remedies"]]
-    assert "systemctl start headrace-worker@render" in commands
-    assert not any("job stop" in command for command in commands)
+    trouble = site.unconsumed("its last worker, birch/render, has been gone since 20")
+    assert "Did you mean" not in trouble["message"]
     assert "birch/render" in site.apply(trouble, "members --all")
 
-    other.stop()
-    site.wait(lambda status: "and 1 more are offline" in str(status), "--max-wait=0s")
-    assert "systemctl" not in str(site.expect("jobs.unconsumed"))
+
+@pytest.mark.parametrize(
+    ("cause", "tags", "reason", "why", "remedy"),
+    [
+        ("host drain birch", {}, "drained", "its host birch is drained", "host resume"),
+        ("queue suspend --at shop", {}, "suspended", "its node is suspended", "queue resume"),
+        ("queue set default nodes=gpu=1", {}, "nodes", "`nodes` option of queue default", None),
+        (None, {"headrace.queues": "gpu"}, "queues", "--queues option leaves out", None),
+        (None, {"headrace.limits": "default=0"}, "limit", "--limit gives this process no", None),
+    ],
+)
+def test_the_owner_says_why_it_skips_a_worker(site, cause, tags, reason, why, remedy):
+    tags = tags | {"headrace.host": "birch"}
+    at = site.birch.endpoint
+    with headrace.Node(name="shop", cluster="farm", join=at, tags=tags) as node:
+        node.consume(["shop.charge", "shop.mail"], lambda _: None)
+        site.wait(lambda status: hosts(status)["birch"]["workers"] == 1)
+        if cause:
+            site.run(cause)
+        job = node.jobs.add("shop.mail")
+        trouble = site.unconsumed(why)
+        assert why in job.info().why
+        (consumer,) = node.queues["default"].info().consumers
+        assert (consumer.barred, consumer.reason, why in consumer.why) == (True, reason, True)
+        assert f"gets no jobs, because {consumer.why}" in site.run("queue show default --wide")
+        if remedy:
+            site.apply(trouble, remedy)
+            job.result(DEADLINE)
 
 
-@pytest.mark.slow
-def test_an_excluded_worker_is_named_and_no_stop_is_advised(site):
-    site.run("queue set gpu topics=frame nodes=gpu=1")
-    site.worker("render", "frame", "true")
-    site.add("frame")
-    trouble = site.expect("jobs.unconsumed", options=("--max-wait", "3s"))["jobs.unconsumed"]
-    assert "render consumes that topic, but" in trouble["message"]
-    assert "job stop" not in str(trouble)
+def test_a_full_queue_is_only_a_note_while_its_jobs_succeed_in_time(site):
+    site.worker("mail", "mail", "true")
+    site.run("queue set mail topics=mail max_length=1 rate=1/h target_wait=1h")
+    site.run("job add mail --wait 50")
+    site.add("mail")
+    site.wait(lambda status: "queue.full" in [note["code"] for note in status.get("notes", [])])
+    site.expect()
+    site.run("queue set mail target_wait=1ms")
+    site.expect("queue.full", "queue.late")
+
+
+def test_the_remedy_for_a_daemon_that_was_started_by_hand_names_no_service(site):
+    site.join("cedar").stop()
+    trouble = site.expect("owner.offline")["owner.offline"]
+    assert "headrace node --data" in str(trouble)
+    assert "systemctl" not in str(trouble)
 
 
 def test_a_backlog_is_a_warning_only_past_the_target_of_its_queue(site):

@@ -133,7 +133,7 @@ def test_the_role_runs_no_member_and_no_console(machines, daemon, farm, tmp_path
 def test_a_survey_is_refused_although_it_can_list_the_stores(machines, daemon, command):
     done = run(*command.split(), "--node", daemon.endpoint, env=machines.env("farm"), code=None)
     assert done.returncode != 0
-    assert done.stdout == ("NO ANSWER\n" if command == "status" else "")
+    assert done.stdout == ("REFUSED\n" if command == "status" else "")
     assert REFUSAL in done.stderr
 
 

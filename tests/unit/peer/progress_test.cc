@@ -291,6 +291,112 @@ TEST_CASE("Long jobs that have failed together once are no stall") {
   w.pass_without_stall(2min);
 }
 
+TEST_CASE("A task that always fails beside a healthy task is reported until it succeeds") {
+  ProgressWorld w;
+  w.set({{"max_attempts", 100}, {"max_backoff", 20}});
+  auto& worker = w.worker(4);
+  const JobId job = w.add_jobs(1, new_job("charge")).front();
+  const auto work = [&](const JobEnd& end, int seconds) {
+    for (; seconds > 0; seconds -= 2) {
+      w.add_jobs(1, new_job("mail"));
+      w.end_runs(worker, "mail", {}, 1s);
+      w.end_runs(worker, "charge", end, 1s);
+    }
+  };
+  work(failed_run(), 70);
+  for (int look = 0; look < 20; ++look) {
+    REQUIRE(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+    work(failed_run(), 2);
+  }
+  CHECK(w.longest_wait().topic == "charge");
+  CHECK(w.longest_wait().job == job);
+  CHECK(w.longest_wait().error == "the ledger is closed");
+  work({}, 30);
+  CHECK(stalls_at(w.owner).empty());
+}
+
+TEST_CASE("The clock of a failing task ends with its last unsuccessful job") {
+  ProgressWorld w;
+  w.set({{"max_attempts", 6}});
+  auto& worker = w.worker(2);
+  w.add_jobs(1, new_job("charge"));
+  auto later = new_job("charge");
+  later.extras.edit().delay = 1h;
+  w.add_jobs(1, later);
+  w.end_runs(worker, "charge", failed_run(), 18s);
+  CHECK(stalls_at(w.owner) == StallCauses{StallCause::kUnsuccessful});
+  w.end_runs(worker, "charge", failed_run(), 40s);
+  w.pass_without_stall(15s);
+}
+
+TEST_CASE("Two failures, and first retries at a stated time, make no failing task") {
+  ProgressWorld w;
+  w.set({{"backoff", 600}});
+  auto& worker = w.worker(8);
+  w.add_jobs(2, new_job("charge"));
+  w.end_runs(worker, "charge", failed_run(), 2s);
+  w.add_jobs(5, new_job("charge"));
+  w.end_runs(worker, "charge", {JobEnd::Kind::kFail, {}, "too many requests", 5min}, 2s);
+  w.pass_without_stall(30s);
+}
+
+TEST_CASE("A run that outlasts the unsuccessful runs pauses their clock") {
+  ProgressWorld w;
+  auto& worker = w.worker(4);
+  w.add_jobs(3, new_job("film"));
+  w.end_runs(worker, "film", failed_run(), 3s);
+  w.pass_without_stall(60s);
+}
+
+TEST_CASE("The clock of a failing task goes on after the owner's restart") {
+  TravelWorld w;
+  w.set({{"max_attempts", 100}});
+  auto& worker = w.worker(2);
+  w.add_at(w.owner, new_job("charge"));
+  std::size_t ended = 0;
+  for (int second = 0; second < 75; ++second) {
+    w.advance(1s);
+    if (ended < worker.started.size()) w.finish(worker, ended++, failed_run());
+  }
+  REQUIRE(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+  w.start_again(w.owner);
+  w.advance(1s);
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+}
+
+TEST_CASE("Runs that last far longer than a hundred successes excuse no wait") {
+  ProgressWorld w;
+  const bool has_limit = GENERATE(false, true);
+  const std::size_t successes = GENERATE(99U, 100U);
+  w.set(GENERATE(ParamSet{{"concurrency", 1}}, ParamSet{{"hwm", 2}}, ParamSet{{"hwm", 50}}));
+  if (has_limit) w.set({{"time_limit", 3600}});
+  auto& worker = w.worker(2);
+  for (std::size_t run = 0; run < successes; ++run) {
+    w.add_jobs(1, new_job("charge"));
+    REQUIRE(w.until([&] { return worker.started.size() > run; }));
+    w.finish(worker, run);
+  }
+  w.add_jobs(6, new_job("charge"));
+  if (has_limit || successes < 100) return w.pass_without_stall(25s);
+  w.pass(25s);
+  CHECK(stalls_at(w.owner) == StallCauses{StallCause::kHung});
+  CHECK_FALSE(w.longest_wait().job.is_zero());
+}
+
+TEST_CASE("A suspended queue that keeps dropping jobs is reported until it is resumed") {
+  ProgressWorld w;
+  w.set({{"max_length", 1}, {"overflow", "drop_oldest"}, {"suspended", true}});
+  w.worker(2);
+  for (int round = 0; round < 5; ++round) {
+    w.add_jobs(1);
+    w.pass(25s);
+  }
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kDiscarded});
+  w.set({{"suspended", false}});
+  w.pass(2s);
+  CHECK(stalls_at(w.owner).empty());
+}
+
 TEST_CASE("Dropped and expired jobs reset no clock, even if each job has a topic of its own") {
   ProgressWorld w;
   const bool expires = GENERATE(false, true);

@@ -1,6 +1,8 @@
 // `headrace status`: the problems, hosts and queues of the whole cluster on one screen.
+#include <algorithm>
 #include <csignal>
 #include <iostream>
+#include <sstream>
 
 #include "nodes/client/connection.h"
 #include "nodes/daemon/status/status_json.h"
@@ -47,6 +49,33 @@ trust::SecurityReport revocations_of_machine(const Options& options) {
   return trust::SecurityReport::of(*protection->revocations);
 }
 
+bool misses_a_set(const status::Survey& survey) {
+  return std::ranges::count(survey.replica_sets, "unavailable", &ReplicaSetInfo::state) > 0;
+}
+
+// A host that cannot reach the others sees no quorum, although the others may have one. So the view
+// of another endpoint from --node is preferred if that view has a quorum.
+void prefer_quorum(const Options& options, const StatusPlan& plan, std::optional<Client>& connected,
+                   status::Survey& survey) {
+  constexpr Millis kAnswersWithin{1'000};
+  const auto given = client_options(options, node_to_reach(options), plan.timeout);
+  if (!given || given->endpoint.find(',') == std::string::npos) return;
+  std::istringstream endpoints(given->endpoint);
+  for (std::string endpoint; std::getline(endpoints, endpoint, ',');) {
+    ClientOptions link = *given;
+    link.endpoint = endpoint;
+    link.timeout = std::min(plan.timeout, kAnswersWithin);
+    link.extend_timeout = false;
+    auto other = Client::connect(link);
+    if (!other || other->node() == survey.asked) continue;
+    auto view = status::take_survey(client::connection_of(*other), plan.timeout);
+    if (!view || misses_a_set(*view) || view->replica_sets.empty()) continue;
+    survey = std::move(*view);
+    connected = std::move(*other);
+    return;
+  }
+}
+
 // Connects if `connected` is empty, and empties it if the node does not answer.
 Result<status::Status> read_status(const Options& options, const StatusPlan& plan,
                                    std::optional<Client>& connected) {
@@ -57,14 +86,15 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
     if (!reached) return fail(reached.error());
     connected = std::move(*reached);
   }
-  const auto target = client::connection_of(*connected);
-  auto survey = status::take_survey(target, plan.timeout);
+  auto survey = status::take_survey(client::connection_of(*connected), plan.timeout);
   if (!survey) {
     connected.reset();
     return fail(survey.error());
   }
+  if (misses_a_set(*survey)) prefer_quorum(options, plan, connected, *survey);
   // A watch shows the outcome on a later screen.
-  if (!options.has("watch")) status::await_syncs(target, *survey, plan.timeout);
+  if (!options.has("watch"))
+    status::await_syncs(client::connection_of(*connected), *survey, plan.timeout);
   auto criteria = plan.criteria;
   criteria.revocations = revocations_of_machine(options);
   return status::assess(*survey, criteria);
@@ -72,7 +102,8 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
 
 int print_status(const Options& options, const Result<status::Status>& all) {
   if (!all) {
-    std::cout << (options.json() ? line({{"status", "unknown"}}) : "NO ANSWER") << std::endl;
+    const char* verdict = all.error().code == Code::kForbidden ? "REFUSED" : "NO ANSWER";
+    std::cout << (options.json() ? line({{"status", "unknown"}}) : verdict) << std::endl;
     failure(all.error());
     return kNoAnswer;
   }
@@ -115,7 +146,7 @@ int run_status(const Arguments& arguments) {
       "and "
       "durable events follow. \"?\" marks a value that is unknown or may be out of date.\n\n"
       "The exit code is 0 if all is well, 1 after a warning, 2 after a critical trouble, and 3 if "
-      "the node does not answer.");
+      "the node does not answer or refuses the command.");
   declare_troubles(options);
   options.group("Watching")("watch", "Repeat until interrupted, also while the node is down.")(
       "interval", text_value("DURATION")->default_value("2s"), "The pause between two screens.");

@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "core/rows/hosts.h"
+#include "headrace/limits/messages.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/http/http_server.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/secrets.h"
+#include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
 #include "tools/cli/daemon/database_options.h"
 #include "tools/cli/daemon/node_options.h"
@@ -27,6 +30,8 @@ Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
   const auto drain = read_worker(options, plan.node);
   if (!drain) return fail(drain.error());
   plan.drain = *drain;
+  if (daemon::runs_as_service() && plan.node.tags.size() < limits::kTags)
+    plan.node.tags.emplace(kServiceTag, "systemd");
   if (const auto valid = LogWriter().apply(options); !valid) return fail(valid.error());
   if (options.has("http")) {
     const auto address = daemon::parse_http_address(options.text("http"));

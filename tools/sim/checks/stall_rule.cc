@@ -1,6 +1,7 @@
 #include "tools/sim/checks/stall_rule.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/engine/store_parts.h"
 #include "core/job/owner/job_owner.h"
@@ -8,6 +9,8 @@
 
 namespace headrace::sim {
 namespace {
+
+constexpr auto kReportedWithin = progress::kShortestStall + std::chrono::seconds{15};
 
 job::Standing standing_in(BytesView row) {
   job::Standing job;
@@ -104,9 +107,45 @@ std::map<std::string, StallRule::Excuse> StallRule::due_topics(const Machine& ow
   return topics;
 }
 
+// A topic must be reported once one job has failed three times, even if no job is due.
+void StallRule::check_failures(const Machine& owner, const call::ProgressReport& report,
+                               Owner& before, Owner& state) {
+  const Shadow::Image& disk = owner.shadow().written();
+  const auto topic_of = [&](std::uint64_t number) {
+    const Tag tag = disk.tags.at(number);
+    return tag == 0 || tag > world_.ledger.jobs().size() ? "" : world_.ledger.job(tag).plan.topic;
+  };
+  std::set<std::string> running;
+  for (const auto& [number, token] : disk.active) running.insert(topic_of(number));
+  const MonoTime now = world_.events.now();
+  for (const auto& [number, row] : disk.jobs) {
+    if (is_terminal(row.state)) continue;
+    const job::Standing job = standing_in(row.body);
+    const std::string topic = topic_of(number);
+    if (job.attempts == 0 || job.waits() || topic.empty() ||
+        before.useful_runs[topic] != state.useful_runs[topic])
+      continue;
+    Failing& failing = state.failing[number] =
+        before.failing.emplace(number, Failing{job.attempts}).first->second;
+    const job::QueueSpec& queue = owner.peer()->owner()->queues().of(topic, {});
+    const bool counts =
+        job.attempts > failing.attempts && !running.contains(topic) && !queue.suspended;
+    if (counts && failing.idle_at != kNever) failing.waited += now - failing.idle_at;
+    failing.idle_at = counts ? now : kNever;
+    const auto reports_it = [&](const call::WaitingWork& work) {
+      return work.cause == call::WaitingWork::Cause::kUnsuccessful && work.subject == queue.name;
+    };
+    // The owner may take until the next check to look at the topic.
+    if (job.attempts < failing.attempts + 3 || failing.waited < kReportedWithin ||
+        !std::exchange(failing.is_overdue, true) || std::ranges::any_of(report.waits, reports_it))
+      continue;
+    world_.ledger.broken(Check::kStalls, "m" + std::to_string(owner.plan().number) +
+                                             " does not report that topic " + topic + " fails");
+  }
+}
+
 void StallRule::check(const Machine& owner, const call::ProgressReport& report,
                       bool has_mute_workers) {
-  constexpr auto kReportedWithin = progress::kShortestStall + std::chrono::seconds{15};
   using Work = call::WaitingWork;
   // A hung disk is a stall of its own, which stands for all topics.
   if (owner.peer()->owner() == nullptr ||
@@ -120,6 +159,7 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report,
   const MonoTime now = world_.events.now();
   auto useful_runs = state.useful_runs;
   world_.ledger.evaluated({Check::kStalls});
+  check_failures(owner, report, before, state);
   for (auto [topic, excuse] : due_topics(owner, runs_since(owner, before.activities))) {
     if (!excuse && has_mute_workers) excuse = Exemption::kStallAtOlderWorker;
     if (before.useful_runs[topic] != useful_runs[topic]) continue;

@@ -36,15 +36,24 @@ class StallRule final {
     MonoTime since{}, unexcused_since{};
     Excuse last_excuse{};
   };
+  struct Failing {               // A job whose attempts fail while its topic has no success.
+    std::uint32_t attempts = 0;  // At the first check.
+    Nanos waited{};              // Since its first failure, while no job of its topic ran.
+    MonoTime idle_at = kNever;   // The last check, if that time counted.
+    bool is_overdue = false;
+  };
   struct Owner {
     Incarnation life = 0;
     std::map<std::string, std::uint64_t> useful_runs;  // At the last check.
     std::map<std::string, Wait> waits;                 // By topic.
     std::size_t activities = 0;                        // Their number at the last check.
+    std::map<std::uint64_t, Failing> failing{};        // By the job's number.
   };
 
   // The topics with due jobs, each with its excuse if it has one.
   std::map<std::string, Excuse> due_topics(const Machine& owner, const Activities& runs);
+  void check_failures(const Machine& owner, const call::ProgressReport& report, Owner& before,
+                      Owner& state);
   Activities runs_since(const Machine& owner, std::size_t first) const;
   bool holds_up(const Machine& owner, const Ledger::Activity& run, const std::string& topic) const;
 

@@ -31,6 +31,8 @@ bool has_faults(const Scenario& scenario) {
 void StallFaults::plan() {
   look();
   if (!scenario_.standstills) return;
+  // Without a time limit, the long jobs would count as hung after the many short ones.
+  world_.events.after(kStandstillPeriod / 8, [this] { set_queue({{"time_limit", 3600}}); });
   std::vector kinds{Standstill::kHungDisk, Standstill::kDeafHandlers, Standstill::kHandBacks,
                     Standstill::kWriteOff, Standstill::kLongJobs,     Standstill::kSuspension,
                     Standstill::kNoWorkers};
@@ -49,14 +51,17 @@ void StallFaults::plan() {
   }
 }
 
+void StallFaults::set_queue(const ParamSet& options) {
+  machines_.front()->request(
+      call::ChangeQueue{{}, call::ChangeQueue::How::kSet, "default", options},
+      [](const Result<Answer>&) {});
+}
+
 void StallFaults::set(Standstill kind, bool on) {
   world_.trace.line(world_.events.now(), "standstill " + std::to_string(static_cast<int>(kind)) +
                                              (on ? " begins" : " ends"));
   Machine& first = *machines_.front();
   const auto ignore = [](const Result<Answer>&) {};
-  const auto set_queue = [&](const ParamSet& options) {
-    first.request(call::ChangeQueue{{}, call::ChangeQueue::How::kSet, "default", options}, ignore);
-  };
   if (kind == Standstill::kDeafHandlers) set_queue({{"time_limit", on ? 1 : 3600}});
   if (kind == Standstill::kSuspension) set_queue({{"suspended", on}});
   if (kind == Standstill::kNoWorkers) set_queue({{"nodes", on ? Value("rack = 1") : Value()}});
@@ -113,9 +118,11 @@ void StallFaults::look() {
     for (const auto& stall : progress::find_stalls(report, progress::kShortestStall)) {
       seen_.insert(stall.work.cause);
       reported_.insert(stall.part);
-      // Handlers that hold all slots stall their queue as well.
+      // Handlers that hold all slots stall their queue as well, and their runs are unsuccessful.
       const bool follows =
-          current_ == Standstill::kDeafHandlers && stall.part == progress::Part::kQueue;
+          (current_ == Standstill::kDeafHandlers && stall.part == progress::Part::kQueue) ||
+          (stall.part == progress::Part::kTopic &&
+           (current_ == Standstill::kDeafHandlers || current_ == Standstill::kHandBacks));
       const bool is_false = scenario_.standstills ? stall.part != expected && !follows
                                                   : !has_faults(scenario_) &&
                                                         stall.work.age >= progress::kUsualMaxWait;

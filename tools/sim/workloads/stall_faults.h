@@ -30,6 +30,7 @@ class StallFaults final {
   const std::set<call::WaitingWork::Cause>& seen() const { return seen_; }
 
  private:
+  void set_queue(const ParamSet& options);
   void set(Standstill kind, bool on);
   void end(Standstill kind);
   void look();

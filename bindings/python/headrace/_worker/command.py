@@ -36,6 +36,7 @@ from .foreground import Foreground
 from .launcher import Launcher
 from .leaves import LeafAdvice, show_stores_to_tasks, with_current_stores
 from .loading import load_app
+from .new_stores import NewStoreWatch
 from .nodes import open_node
 from .options import Options, parse
 from .outcomes import Outcomes
@@ -181,12 +182,18 @@ def _run(
     def assign() -> Assignment:
         return with_current_stores(assignment, node)
 
+    def declare_again() -> None:
+        _create_queues(options, app, node)
+        app.declare_tasks(node)
+        app.declare_schedules(node)
+
     def check() -> None:
         # In the foreground, a task that holds the GIL also holds up this thread.
         service.renew(expires=not options.foreground)
         dropped.report(runner.dropped_lines)
         node._check_credential()
         advice.check()
+        new_stores.check()
         if stores is not None and child_keywords["leaf"]:
             stores.save(node)
         if options.foreground:
@@ -208,6 +215,7 @@ def _run(
         app.declare_tasks(node)
         prepare(node)
         app.declare_schedules(node)
+        new_stores = NewStoreWatch(node, declare_again)
         outcomes = Outcomes(node, app, options.drain)
         runner: Foreground | Supervisor
         if options.foreground:

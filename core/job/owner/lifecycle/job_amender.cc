@@ -60,6 +60,7 @@ void JobAmender::set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::
   for (const JobPtr& job : jobs) {
     if (job->priority == priority) continue;
     Lane& from = *left.emplace_back(&queues_.lane(job->lane));
+    from.lane_set.progress.on_job_left(job->number);
     if (!queues_.settled()) queues_.settle(from);
     waiting_.rerouted().return_to_lane(job->number);
     job->extended.edit().priority = job->priority = priority;

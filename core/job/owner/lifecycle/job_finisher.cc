@@ -70,6 +70,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
     job->extended.edit().worker = node->facts.name;
     job->extended.edit().host = host_of(node->facts.name, node->facts.tags);
   }
+  lane.lane_set.progress.on_job_left(job->number);
   queues_.finish(lane);
   if (job->has_failed()) before_failure_(turn, *job);
   job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);

@@ -38,7 +38,7 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
   if (is_terminal(job->state) || job->waits()) return progress.on_success();
-  progress.on_failure(turn.mono, took, job->number);
+  progress.on_failure(turn.mono, took, job->number, done.retry_after && job->attempts == 0);
   ++job->attempts;
   job->error = added ? Bytes(done.error) : outputs_error(added.error());
   job->traceback = done.traceback;

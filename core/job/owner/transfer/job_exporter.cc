@@ -228,6 +228,7 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     extended.travel = {to};
     job.state = JobState::kDropped;
     job.due.reset();
+    queues_.lane(job.lane).lane_set.progress.on_job_left(job.number);
     queues_.finish(queues_.lane(job.lane));
     if (job.stored()) {
       journal.end(turn, job);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "core/job/limited.h"
+
 namespace headrace::job {
 namespace {
 
@@ -10,6 +12,9 @@ using WaitCause = call::WaitingWork::Cause;
 
 constexpr std::size_t kInspectedConsumers = 64, kInspectedKeys = 64;
 constexpr Millis kQuiet{3'000};
+// After so many successes, a run hangs if it lasts so many times as long as the longest of them.
+constexpr std::uint64_t kSuccessesOfAPattern = 100;
+constexpr int kTimesTheLongestRun = 100;
 
 bool is_at_concurrency(const Queue& queue) {
   return queue.places_taken() >= queue.spec.concurrency;
@@ -21,7 +26,7 @@ bool QueueInspector::has_due_jobs(const LaneSet& topic) {
   return topic.waiting > 0 || loops(topic) || rerouted_job(topic) != nullptr;
 }
 
-TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle) {
+TopicWait QueueInspector::wait_of(const LaneSet& topic, const AskWorkers& ask) {
   using Are = Dispatcher::Are;
   const Queue& queue = *topic.queue;
   if (queue.spec.suspended) return {WaitCause::kSuspended};
@@ -53,11 +58,11 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle)
   if (is_at_concurrency(queue)) {
     if (runs().deadlocked.contains(&queue)) return {WaitCause::kDeadlock};
     if (queue.elsewhere.running > 0 || runs().queues[&queue]) return {WaitCause::kLimited};
-    return {WaitCause::kBehindFailures, runs().failed_jobs[&queue]};
+    return wait_behind(runs().failed_jobs[&queue]);
   }
   if (queues_.room(queue) == 0)
     return {queue.spec.interval != Nanos{} ? WaitCause::kLimited : WaitCause::kNotStarting};
-  return wait_for_consumers(topic, are_idle);
+  return wait_for_consumers(topic, ask);
 }
 
 std::set<std::uint32_t> QueueInspector::failing_groups(const Queue& queue) {
@@ -86,22 +91,75 @@ TopicWait QueueInspector::wait_in_order(const Group& group) {
   const auto run = runs().groups.find(&group);
   if (group.next != nullptr || run == runs().groups.end() || run->second)
     return {WaitCause::kLimited};
-  return {WaitCause::kBehindFailures, group.last_started};
+  return wait_behind(group.last_started);
 }
 
-TopicWait QueueInspector::wait_for_consumers(const LaneSet& topic, const AreIdle& are_idle) {
+TopicWait QueueInspector::wait_behind(std::uint64_t job) {
+  return {runs().hanging.contains(job) ? WaitCause::kHung : WaitCause::kBehindFailures, job};
+}
+
+bool QueueInspector::may_wait_at_workers(const LaneSet& topic) const {
+  if (topic.running == 0) return false;
+  return std::ranges::any_of(dispatcher_.windows_for(topic), [&](const Window* window) {
+    return window->held() > 0 && window->last_outcome < now_.mono - kQuiet &&
+           window->consumer->held() > window->slots;
+  });
+}
+
+TopicWait QueueInspector::wait_at_workers(const LaneSet& topic, const AskWorkers& ask) {
+  const TopicWait wait = wait_for_any_slot(topic, ask);
+  return wait.cause == WaitCause::kHung ? wait : TopicWait{WaitCause::kBusyWorkers};
+}
+
+// The figures also have the failed runs, which can only raise the limit.
+bool QueueInspector::hangs(std::string_view topic, Nanos age) {
+  if (age < kQuiet) return false;
+  auto known = hangs_after_.find(topic);
+  if (known == hangs_after_.end()) {
+    std::uint64_t successes = 0;
+    Micros longest{};
+    for (const Queue& queue : queues_.all()) {
+      const auto figures = queue.figures.find(topic);
+      if (figures == queue.figures.end()) continue;
+      successes += figures->second.succeeded;
+      longest = std::max(longest, figures->second.run.percentile(100));
+    }
+    const bool has_pattern = successes >= kSuccessesOfAPattern;
+    known = hangs_after_.emplace(topic, has_pattern ? kTimesTheLongestRun * longest : Nanos::max())
+                .first;
+  }
+  return age >= known->second;
+}
+
+bool QueueInspector::hangs(const Job& job, const Lane& lane) {
+  if (!hangs(lane.topic, now_.wall - job.dispatch->started) ||
+      active_.waits().find(job.number) != nullptr)
+    return false;
+  const auto has_limit = [](const auto& options) {
+    return options.time_limit + options.soft_time_limit != Millis{};
+  };
+  const TaskOptions* task = queues_.table()->tasks().find(lane.topic, job.extras->tags);
+  return !has_limit(*job.extras) && !has_limit(lane.queue->spec) &&
+         (task == nullptr || !has_limit(*task));
+}
+
+TopicWait QueueInspector::wait_for_consumers(const LaneSet& topic, const AskWorkers& ask) {
   if (const auto* job = rerouted_job(topic)) {
     if (const auto windows = rerouted_.suitable(queues_.lane(job->lane), job->needs))
-      return wait_for_slots({windows->begin(), windows->end()}, are_idle);
+      return wait_for_slots({windows->begin(), windows->end()}, ask);
   }
-  if (!are_idle) return {WaitCause::kBusyWorkers};
+  return wait_for_any_slot(topic, ask);
+}
+
+TopicWait QueueInspector::wait_for_any_slot(const LaneSet& topic, const AskWorkers& ask) {
+  if (!ask) return {WaitCause::kBusyWorkers};
   const auto [known, is_new] = slots_.try_emplace(topic.ready_sets);
-  if (is_new) known->second = wait_for_slots(dispatcher_.windows_for(topic), are_idle);
+  if (is_new) known->second = wait_for_slots(dispatcher_.windows_for(topic), ask);
   return known->second;
 }
 
 TopicWait QueueInspector::wait_for_slots(const std::vector<const Window*>& windows,
-                                         const AreIdle& are_idle) {
+                                         const AskWorkers& ask) {
   std::vector<WindowKey> consumers;
   bool has_worker = false;
   for (const Window* window : windows) {
@@ -116,7 +174,7 @@ TopicWait QueueInspector::wait_for_slots(const std::vector<const Window*>& windo
     if (!is_silent && consumers.size() < kInspectedConsumers) consumers.push_back(window->key);
   }
   if (!has_worker) return {WaitCause::kNotStarting};
-  return {are_idle && are_idle(consumers) ? WaitCause::kWorkersStuck : WaitCause::kBusyWorkers};
+  return ask ? ask(consumers) : TopicWait{WaitCause::kBusyWorkers};
 }
 
 // Such jobs are due although they are outside their lanes. A queue has a limited number of them.
@@ -139,9 +197,11 @@ QueueInspector::Runs& QueueInspector::runs() {
     const auto& failures = *lane.lane_set.progress.failures;
     const bool fails = failures.streak.predicts_failure(now_.wall - active.job->dispatch->started);
     runs.topics[&lane.lane_set] |= !fails;
-    runs.queues[lane.queue] |= !fails;
-    if (lane.in) runs.groups[lane.in] |= !fails;
-    if (fails) runs.failed_jobs[lane.queue] = failures.last_job;
+    const bool is_hung = !fails && is_limited(lane) && hangs(*active.job, lane);
+    runs.queues[lane.queue] |= !fails && !is_hung;
+    if (lane.in) runs.groups[lane.in] |= !fails && !is_hung;
+    if (is_hung) runs.hanging.insert(number);
+    if (fails || is_hung) runs.failed_jobs[lane.queue] = is_hung ? number : failures.last_job;
   }
   runs.deadlocked = deadlocked_queues();
   return runs_.emplace(std::move(runs));

@@ -18,12 +18,14 @@ namespace headrace::job {
 struct TopicWait {
   call::WaitingWork::Cause cause{};
   std::uint64_t job = 0;  // The number of the job that causes the wait, or 0.
+  JobId hung_run{};       // A job that hangs at a consumer. It may belong to another owner.
 };
 
 class QueueInspector final {
  public:
-  // Whether none of these consumers has a run that excuses a wait for its slots.
-  using AreIdle = std::function<bool(const std::vector<WindowKey>& consumers)>;
+  // Returns kBusyWorkers if one of these consumers has a run that excuses a wait for its slots, and
+  // otherwise kWorkersStuck or kHung.
+  using AskWorkers = std::function<TopicWait(const std::vector<WindowKey>& consumers)>;
 
   QueueInspector(const Now& now, Queues& queues, const Dispatcher& dispatcher, ActiveJobs& active,
                  const ReroutedJobs& rerouted, const ReachabilityMonitor& reachability)
@@ -36,8 +38,14 @@ class QueueInspector final {
 
   const Queues& queues() const { return queues_; }
   bool has_due_jobs(const LaneSet& topic);
-  // Without `are_idle`, all consumers count as busy.
-  TopicWait wait_of(const LaneSet& topic, const AreIdle& are_idle);
+  // Without `ask`, all consumers count as busy.
+  TopicWait wait_of(const LaneSet& topic, const AskWorkers& ask);
+  // For a topic without due jobs, whose jobs may still wait at their consumers.
+  bool may_wait_at_workers(const LaneSet& topic) const;
+  TopicWait wait_at_workers(const LaneSet& topic, const AskWorkers& ask);
+  // Whether a run without a time limit has lasted far longer than any success of its topic.
+  bool hangs(std::string_view topic, Nanos age);
+  bool has_run_that_may_succeed(const LaneSet& topic) { return runs().topics[&topic]; }
   // The groups that a failing job holds up, here or at another owner. By hash_of_key().
   std::set<std::uint32_t> failing_groups(const Queue& queue);
 
@@ -49,15 +57,19 @@ class QueueInspector final {
     std::map<const Group*, bool> groups;
     std::map<const Queue*, std::uint64_t> failed_jobs;
     std::set<const Queue*> deadlocked;
+    std::set<std::uint64_t> hanging;
   };
 
   Runs& runs();
+  bool hangs(const Job& job, const Lane& lane);
+  TopicWait wait_behind(std::uint64_t job);
+  TopicWait wait_for_any_slot(const LaneSet& topic, const AskWorkers& ask);
   std::set<const Queue*> deadlocked_queues();
   const ReroutedJobs::Entry* rerouted_job(const LaneSet& topic);
   bool loops(const LaneSet& topic) const;
   TopicWait wait_in_order(const Group& group);
-  TopicWait wait_for_slots(const std::vector<const Window*>& windows, const AreIdle& are_idle);
-  TopicWait wait_for_consumers(const LaneSet& topic, const AreIdle& are_idle);
+  TopicWait wait_for_slots(const std::vector<const Window*>& windows, const AskWorkers& ask);
+  TopicWait wait_for_consumers(const LaneSet& topic, const AskWorkers& ask);
 
   const Now now_;
   Queues& queues_;
@@ -68,6 +80,7 @@ class QueueInspector final {
   const Waits& waits_ = active_.waits();
   // These are filled on demand.
   std::optional<Runs> runs_;
+  std::map<std::string, Nanos, std::less<>> hangs_after_;  // By topic.
   std::map<const Queue*, std::map<const LaneSet*, const ReroutedJobs::Entry*>> rerouted_jobs_;
   std::map<std::vector<ReadySet*>, TopicWait> slots_;
 };
