@@ -144,26 +144,32 @@ class Site:
             page.text = f"{opening}\n{links}\n{page.text[len(opening) :]}"
 
     def navigation(self) -> Navigation:
-        """A section for each row of the table in docs/index.md."""
+        """A section for each row in docs/index.md. The rows below a heading form one section."""
         pages = {page.path: page for page in self.pages}
 
         def entry(title: str, page: Page) -> dict[str, str | Navigation]:
             children = [entry(c.title.removeprefix("headrace."), c) for c in page.children]
             return {title: [page.path, *children] if children else page.path}
 
-        contents = pages["contents.md"].text
-        parts: dict[str, Navigation] = {}
-        for part, row in re.findall(r"^\| (.+?) \| (\[.*)", contents, re.MULTILINE):
-            links = re.findall(r"\[(.+?)\]\(([^)#]+)\)", row)
-            parts[part] = [entry(name[0].upper() + name[1:], pages[path]) for name, path in links]
-        parts["Reference"].insert(1, {"C++ API": "cpp/annotated.html"})
-        parts["Maintainers"] += [
-            p for p in pages if p.startswith("internals/") and p not in contents
-        ]
-        rows: Navigation = [{part: entries} for part, entries in parts.items()]
+        def rows(table: str) -> dict[str, Navigation]:
+            return {
+                part: [
+                    entry(name[0].upper() + name[1:], pages[path])
+                    for name, path in re.findall(r"\[(.+?)\]\(([^)#]+)\)", row)
+                ]
+                for part, row in re.findall(r"^\| (.+?) \| (\[.*)", table, re.MULTILINE)
+            }
+
+        def nested(parts: dict[str, Navigation]) -> Navigation:
+            return [{title: entries} for title, entries in parts.items()]
+
+        (_, _, guides), *others = sections(pages["contents.md"].text)
+        tables = {title: rows(text) for _, title, text in others}
+        tables["Reference"]["C++"].insert(0, {"C++ API": "cpp/annotated.html"})
+        parts = rows(guides) | {title: nested(table) for title, table in tables.items()}
         return [
             {"Overview": "index.md"},
             {"Contents": "contents.md"},
-            *rows,
+            *nested(parts),
             {"Changelog": self.paths["CHANGELOG.md"]},
         ]
