@@ -4,6 +4,7 @@ Python-Markdown has other rules for lists, tables and nested code. This extensio
 parser with a CommonMark parser. MkDocs still checks the links in the resulting tree.
 """
 
+import re
 from collections.abc import Sequence
 from html import escape
 from typing import Any
@@ -15,12 +16,20 @@ from pymdownx.highlight import Highlight
 from site_pages import Anchors
 
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
+# A command follows the prompt "$ " or "HOST# ", and continues after a backslash.
+COMMAND = re.compile(r"^(?:\$|[a-z]+#) ((?:.*\\\n)*.*)", re.MULTILINE)
 
 
 def code_block(code: str, language: str, md: Any) -> str:
     if language == "mermaid":
         return f'<div class="diagram"><pre class="mermaid"><code>{escape(code)}</code></pre></div>'
-    return str(Highlight(md).highlight(code, language or "text"))
+    html = str(Highlight(md).highlight(code, language or "text"))
+    if language not in ("console", "text"):
+        return html
+    # The theme's copy button takes data-copy instead of the block. Mere output gets no button.
+    if language == "console" and (commands := "\n".join(COMMAND.findall(code))):
+        return html.replace("<div ", f'<div data-copy="{escape(commands)}" ', 1)
+    return html.replace('<div class="', '<div class="no-copy ', 1)
 
 
 def add_tokens(tree: TreeBuilder, tokens: Sequence[Any], md: Any) -> None:
