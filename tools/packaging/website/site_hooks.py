@@ -1,5 +1,6 @@
 """The functions that MkDocs calls while it builds the site."""
 
+import re
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -12,6 +13,7 @@ from site_pages import UNCHANGED_FILES, Site
 ROOT = Path(__file__).resolve().parents[3]
 DOXYGEN = ROOT / "build/doxygen"
 MERMAID = ROOT / "build/site-tools/node_modules/@mermaid-js/tiny"
+SEARCH_ORDER = ROOT / "tools/packaging/website/search_order.js"
 ASSETS = {
     "assets/site.css": ROOT / "tools/packaging/website/site.css",
     "assets/mermaid.js": MERMAID / "dist/mermaid.tiny.js",
@@ -31,6 +33,14 @@ def header_pages() -> dict[str, str]:
     return pages
 
 
+def version_line() -> str:
+    """Names the version that the site describes, and links to the changelog."""
+    version = re.findall(r"project\(headrace VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())
+    is_released = "\n## Unreleased" not in (ROOT / "CHANGELOG.md").read_text()
+    state = "" if is_released else ", not released yet"
+    return f"**Version {version[0]}**{state} ([changelog](repository/CHANGELOG.md))"
+
+
 def on_config(config: Any) -> None:
     config.markdown_extensions.append(GitHubMarkdown())
 
@@ -41,6 +51,8 @@ def on_files(files: Any, config: Any) -> None:
     for file in list(files):
         if file.src_dir == config.docs_dir:
             files.remove(file)
+        elif re.fullmatch(r"assets/javascripts/workers/search\..*\.js", file.src_uri):
+            file.content_string = SEARCH_ORDER.read_text() + file.content_string
     for page in site.pages:
         listed = page.source.startswith("docs/")
         inclusion = InclusionLevel.INCLUDED if listed else InclusionLevel.NOT_IN_NAV
@@ -53,12 +65,16 @@ def on_files(files: Any, config: Any) -> None:
         files.append(File.generated(config, path, abs_src_path=str(file)))
 
 
-def on_page_markdown(markdown: str, page: Any, **_: Any) -> None:
-    """Ranks the pages for users first in the search, and widens a page without sections."""
+def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+    """Ranks users' pages first, widens a page without sections, and adds the version."""
     if "\n## " not in markdown:
         page.meta["hide"] = ["toc"]
     if page.url.startswith(("internals/", "repository/")):
         page.meta["search"] = {"boost": 0.3}
+    if page.file.src_uri == "index.md":
+        title, _newline, rest = markdown.partition("\n")
+        return f"{title}\n\n{version_line()}\n{rest}"
+    return markdown
 
 
 def on_page_content(html: str, page: Any, **_: Any) -> str:
