@@ -204,9 +204,24 @@ def flatten(
     return bases, members | cls.members
 
 
+def method_list(cls: Definition) -> Iterator[str]:
+    """Links to the methods of a class that stand in the sections of other subjects."""
+    prefix = f"{cls.name}."
+    items = []
+    for subject, names in SUBJECTS.items():
+        methods = [name for name in names.split() if name.startswith(prefix)]
+        links = [f"[`{name.removeprefix(prefix)}()`]({anchor(name)})" for name in methods]
+        if links:
+            items.append(wrap(f"- {subject}: {', '.join(links)}", "  "))
+    if items:
+        yield "Other sections describe these methods of the class:"
+        yield "\n".join(items)
+
+
 def class_blocks(cls: Definition) -> Iterator[str]:
     bases, members = flatten(cls)
     public = [member for name, member in members.items() if not name.startswith("_")]
+    yield from method_list(cls)
     if cls.name in CONSTRUCTED.split():
         yield python_block(constructor(cls))
     yield from prose(cls.doc)
