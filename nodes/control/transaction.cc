@@ -7,6 +7,7 @@
 #include "headrace/jobs.h"
 #include "headrace/limits/durable.h"
 #include "headrace/outbox.h"
+#include "nodes/control/workflow_warnings.h"
 
 namespace headrace {
 
@@ -79,6 +80,7 @@ Result<JobHandle> add_workflow(const std::shared_ptr<CallTarget>& target, Workfl
 Result<JobHandle> Jobs::add_workflow(Workflow workflow, Millis timeout) {
   const auto target = lock_target();
   if (!target) return fail(Code::kClosed, "the node is closed");
+  control::warn_of_workflow(*target, workflow);
   return control::add_workflow(target, std::move(workflow), target->deadline_for(timeout));
 }
 
@@ -136,7 +138,9 @@ Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_
 }
 
 Result<JobId> Transaction::add_workflow(Workflow workflow) {
-  if (const auto target = next_item(); !target) return fail(target.error());
+  const auto target = next_item();
+  if (!target) return fail(target.error());
+  control::warn_of_workflow(**target, workflow);
   const auto made = control::to_call(std::move(workflow));
   const auto append = [&](const control::WorkflowCall& one) {
     repeat_ |= one.call.repeat;

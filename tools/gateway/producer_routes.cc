@@ -5,6 +5,7 @@
 #include "headrace/limits/gateway.h"
 #include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
+#include "nodes/control/workflow_warnings.h"
 #include "nodes/threads/clock.h"
 #include "tools/cli/json.h"
 #include "tools/gateway/fields.h"
@@ -162,6 +163,8 @@ Result<void> post_transaction(const Request& request) {
 Result<void> post_workflow(const Request& request) {
   return send_body(
       request, read_workflow_body, [&](Workflow& tree, Origin& origin) -> Result<bool> {
+        if (auto note = control::workflow_warning(tree))
+          request.token->log()(note->code, std::move(note->text));
         const Bytes digest = origin.apply(tree);
         auto made = control::to_call(std::move(tree), digest);
         if (!made) return fail(made.error());

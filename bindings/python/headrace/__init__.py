@@ -64,7 +64,6 @@ from ._headrace import (
     Unreachable,
     __version__,
 )
-from ._tasks import key_until as _key_until  # noqa: F401 - adds its warning to methods
 
 # A script must start fast, so the other names are imported at their first use. Add a new name to
 # these imports, to _LAZY and to __all__.

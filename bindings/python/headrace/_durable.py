@@ -11,7 +11,6 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
 from ._headrace import Closed, Invalid
-from ._tasks.key_until import warn_of_key_until
 from ._types import JobOptions, Params, Payload, Seconds
 from ._workflow_spec import WorkflowSpec
 
@@ -268,7 +267,6 @@ class Transaction:
 
     def add_workflow(self, workflow: WorkflowSpec) -> str:
         """Adds a workflow to the transaction, and returns the ID of its root."""
-        warn_of_key_until(workflow)
         return self._take(self._items.add_workflow, workflow)
 
     @property

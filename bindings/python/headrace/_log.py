@@ -2,7 +2,9 @@
 
 import contextlib
 import logging
+import sys
 import traceback
+import warnings
 
 _logger = logging.getLogger("headrace")
 
@@ -17,6 +19,14 @@ def warning(code: str, message: str, *args: object, exception: BaseException | N
 
 def error(code: str, message: str, *args: object, exception: BaseException | None = None) -> None:
     _write(logging.ERROR, code, message, args, exception)
+
+
+def warn_caller(message: str) -> None:
+    """Gives a RuntimeWarning at the line that has called this package."""
+    level, frame = 1, sys._getframe()
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("headrace."):
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, RuntimeWarning, stacklevel=level)
 
 
 def _write(

@@ -30,7 +30,6 @@ class WorkflowSpec:
     """Holds back `job` and all jobs below it for this long, except error handlers."""
     not_before: datetime | str | None = None
     """Holds back the same jobs until this time, instead of `delay`."""
-    _has_checked_key = False  # Keeps `Workflow.enqueue()` from warning twice of `key_until`.
 
     def __init__(
         self,

@@ -29,7 +29,6 @@ from ._sql import steps
 from ._sql.connections import run, run_async
 from ._sql.row import Row, make_row
 from ._sql.workflow_row import make_workflow_row
-from ._tasks.key_until import warn_of_key_until
 from ._types import JobOptions, JobState, Level, Params, Payload, Seconds
 from ._workflow_spec import WorkflowSpec
 
@@ -136,7 +135,6 @@ def add_workflow(connection: Any, workflow: WorkflowSpec, *, table: str = TABLE)
 
     The whole workflow is one row.
     """
-    warn_of_key_until(workflow)
     return run(connection, partial(steps.insert, table, make_workflow_row(workflow)))
 
 
@@ -208,7 +206,6 @@ async def aadd(
 
 async def aadd_workflow(connection: Any, workflow: WorkflowSpec, *, table: str = TABLE) -> str:
     """The async form of `add_workflow()`."""
-    warn_of_key_until(workflow)
     return await run_async(connection, partial(steps.insert, table, make_workflow_row(workflow)))
 
 

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import re
-import sys
 import uuid
-import warnings
 from typing import Any
 
-from .. import _headrace
+from .. import _headrace, _log
 from .._headrace import Invalid, _to_seconds
 from .._types import Seconds
 from .connections import Statement, Steps, Target
@@ -39,7 +36,7 @@ def first_time(table: str, id: str, consumer: str, target: Target) -> Steps[bool
         # SQLAlchemy, and psycopg2 inside `with`, send their BEGIN ahead of the first statement.
         yield Statement("SELECT 1", selects=True)
         if not target.in_transaction():
-            _warn(
+            _log.warn_caller(
                 "outbox.first_time() was called in autocommit mode with no transaction open. The "
                 "id is committed before your effect, so an effect that fails is never tried again. "
                 "Open a transaction around both: BEGIN IMMEDIATE in sqlite3, "
@@ -97,14 +94,6 @@ def explain_row_error(error: str) -> str:
         f"{error}; the relay runs a release before 0.4, which does not know {unknown}; upgrade all "
         "relays, and then set the row's state to PENDING"
     )
-
-
-def _warn(message: str) -> None:
-    """Attributes the warning to the first caller outside Headrace."""
-    level, frame, package = 2, sys._getframe(1), os.path.dirname(os.path.dirname(__file__))
-    while frame.f_back and frame.f_code.co_filename.startswith(package + os.sep):
-        level, frame = level + 1, frame.f_back
-    warnings.warn(message, RuntimeWarning, stacklevel=level)
 
 
 def _text(cell: str | bytes | None) -> str:

@@ -76,7 +76,6 @@ class AddedHeaders:
                 delay=spec.delay,
                 not_before=spec.not_before,
             )
-        copies[id(root)]._has_checked_key = root._has_checked_key
         return copies[id(root)]
 
 

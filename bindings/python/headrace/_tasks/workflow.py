@@ -29,7 +29,6 @@ from .._values.passing import PARTS, describe_parts
 from .._workflow_spec import WorkflowSpec
 from .celery_names import missing_attribute
 from .handle import TaskHandle
-from .key_until import warn_of_key_until
 from .packing import is_packed, pack, unpack, with_digest
 
 if TYPE_CHECKING:
@@ -242,8 +241,6 @@ class Workflow(Generic[R_co]):
         deadline: datetime | Seconds | None,
     ) -> WorkflowSpec:
         spec = WorkflowSpec(**vars(self._spec))
-        warn_of_key_until(spec)
-        spec._has_checked_key = True
         spec.delay, spec.not_before = delay, not_before
         if deadline is not None:
             spec.job = dict(spec.job, deadline=deadline)

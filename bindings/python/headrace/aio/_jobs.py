@@ -10,7 +10,6 @@ from .. import _headrace
 from .._headrace import Invalid, JobInfo, NotFound, Unreachable
 from .._job_context import job_of_async_task
 from .._reports import Tally, WorkflowCounts
-from .._tasks.key_until import warn_of_key_until
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
 from .._workflow_spec import WorkflowSpec
 from ._attempt import Attempt
@@ -224,7 +223,6 @@ class Jobs:
         self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0
     ) -> JobHandle:
         """Adds a workflow like `headrace.Jobs.add_workflow()`."""
-        warn_of_key_until(workflow)
         later = self._sync._add_workflow_later
         return JobHandle(await in_order(self._host, later, workflow, timeout=timeout))
 

@@ -14,7 +14,6 @@ from .._reports import Progress
 from .._sql.row import row_id
 from .._task_info import TaskInfo, to_json
 from .._tasks.interception import LocalTask
-from .._tasks.key_until import warn_of_key_until
 from .._tasks.packing import is_packed, unpack
 from .._types import JobState, Params, Seconds
 from .._values.corrections import KEY as CORRECTIONS
@@ -237,7 +236,6 @@ class Attempt:
 
     def add_workflow(self, workflow: WorkflowSpec) -> str:
         self._live()
-        warn_of_key_until(workflow)
         self._checks.add_workflow(workflow)
         root = self._make_workflow(workflow)
         self._follow_ups.append(root)
