@@ -36,7 +36,9 @@ void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const FiringCo
                  const std::string& tag) {
   if (of.overlap == Overlap::kAllow) return;
   const bool skips = of.overlap == Overlap::kSkip, all = of.catch_up == CatchUp::kAll;
-  if ((!skips || all) && extras.key.empty()) extras.key = tag;
+  // The job's own unique key may be free again while the job runs, and then skips nothing.
+  const bool frees_key = extras.unique_until != UniqueUntil::kDone || extras.unique_for != Millis{};
+  if ((!skips || all || frees_key) && extras.key.empty()) extras.key = tag;
   // Catching up all missed times needs no unique key, which would skip all but the first job.
   if (skips && !(all && occasion.caught_up) && extras.unique.empty()) extras.unique = tag;
 }

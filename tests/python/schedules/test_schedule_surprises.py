@@ -6,6 +6,7 @@ import contextlib
 import queue
 import signal
 import sys
+import threading
 from datetime import datetime, timedelta, timezone
 
 import headrace
@@ -13,7 +14,7 @@ import pytest
 from commands import say, with_file
 from processes import Daemon, Process, run_command
 from schedule_support import NEVER_SOON, names, rows, table
-from waiting import wait_for
+from waiting import first_that, wait_for
 
 CLEANUP = """
 import sys, headrace
@@ -134,3 +135,25 @@ def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
     assert "unfinished" in listed() and "SUCCEEDED" not in listed()
     shown = rows(say(node, "schedule show nightly").stdout)
     assert shown["outcome"] == ["unfinished"] and "SUCCEEDED" in shown["earlier run"][0]
+
+
+@pytest.mark.parametrize("release", [{"unique_until": "started"}, {"unique_for": 0.001}])
+def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node, release):
+    started, end = queue.Queue(), threading.Event()
+
+    def handle(job):
+        if job.topic == "sync":
+            started.put(job.id)
+            end.wait(60)
+
+    node.consume(["sync", "other"], handle, parallel=3)
+    node.schedules.set("sync", NEVER_SOON, job="sync", unique="all", **release)
+    try:
+        first = node.schedules["sync"].run()
+        assert started.get(timeout=60) == first.id
+        second = first_that(lambda job: not job.existed, node.schedules["sync"].run)
+        node.jobs.add("other").result(60)
+        assert second.info().state == "QUEUED"
+    finally:
+        end.set()
+    second.result(60)
