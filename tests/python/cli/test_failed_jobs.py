@@ -60,6 +60,16 @@ def test_a_failed_job_counts_as_unhandled_until_it_is_retried_or_removed(node, l
     assert node.queues.info().unhandled == 1
 
 
+def test_the_state_failed_says_that_it_leaves_out_missed_deadlines(node):
+    late = node.jobs.add("late", deadline=0.001)
+    wait_for(lambda: late.info().finished)
+    by_state = say(node, "job list --state failed --json")
+    assert late.id not in by_state.stdout and "--failed includes them" in by_state.stderr
+    for words in "--failed", "--state failed --not-retried":
+        found = say(node, f"job list {words} --json")
+        assert late.id in found.stdout and found.stderr == ""
+
+
 def test_a_job_beyond_the_retention_is_no_longer_unhandled(node):
     say(node, "queue set default keep_failed_count=2")
     node.consume("render", give_up)

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <iostream>
 #include <sstream>
@@ -22,6 +23,12 @@ constexpr std::array kFilterOptions{"state",        "topic",         "queue",  "
                                     "key",          "tag",           "since",  "until",
                                     "min-attempts", "max-attempts",  "failed", "not-retried",
                                     "worker",       "by-credential", "tenant"};
+
+// An owner adds the missed deadlines to the failed states only for jobs that were not retried.
+bool omits_missed_deadlines(const JobFilter& filter) {
+  return !filter.failed && !filter.retried &&
+         std::ranges::is_permutation(filter.states, kFailedStates);
+}
 
 }  // namespace
 
@@ -120,6 +127,11 @@ Result<JobFilter> filter_of(const Options& options) {
   const auto good =
       read_states(options.all("state"), filter).and_then([&] { return check_filter(filter); });
   if (!good) return fail(good.error());
+  if (omits_missed_deadlines(filter)) {
+    print_hint(
+        "the state \"failed\" leaves out the jobs that missed their deadline, because they "
+        "are STOPPED; --failed includes them");
+  }
   return filter;
 }
 
