@@ -225,3 +225,14 @@ def test_an_app_factory_runs_the_tasks_of_its_latest_app():
     for number in range(10):
         task = headrace.App("factory", eager=True).task(lambda _, n=number: n, name="which")
         assert task.bind(0).then(task).enqueue().result() == number
+
+
+def test_a_string_for_the_attribute_eager_causes_a_warning(app):
+    with pytest.warns(RuntimeWarning, match="'false' turns eager mode on") as caught:
+        app.eager = "false"
+    assert caught[0].filename == __file__
+
+
+def test_removing_an_option_causes_no_warning_about_tags(app, caplog):
+    app.task(lambda: None, name="mail", priority=9).using(priority=None).enqueue()
+    assert caplog.messages == []

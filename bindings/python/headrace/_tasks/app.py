@@ -269,6 +269,13 @@ class App:
         def __getattr__(self, name: str) -> Any:
             return missing_attribute(self, "App", name)
 
+        def __setattr__(self, name: str, value: Any) -> None:
+            if name == "eager" and isinstance(value, str) and value:
+                from .._log import warn_caller  # noqa: PLC0415 - logging is slow to import
+
+                warn_caller(f"eager: the string {value!r} turns eager mode on; set True or False")
+            super().__setattr__(name, value)
+
     @overload
     def task(
         self, function: _Async[P, Workflow[R]], /, **options: Unpack[TaskOptions]

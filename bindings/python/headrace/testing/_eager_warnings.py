@@ -4,23 +4,25 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable
+from typing import Any
 
-from .. import _log
+from .. import _headrace, _log
+from .._task_options import _OWN_OPTIONS_TAG
 from ._job import QueuedJob
 
-_IGNORED_OPTIONS = (
-    "delay",
-    "not_before",
-    "expires",
-    "deadline",
-    "time_limit",
-    "soft_time_limit",
-    "priority",
-    "key",
-    "key_until",
-    "queue",
-    "level",
-)
+_native: Any = _headrace
+
+_APPLIED_OPTIONS = ("id", "max_attempts", "headers")
+_IGNORED_OPTIONS = [
+    name
+    for name in _native._JOB_OPTIONS
+    if name not in _APPLIED_OPTIONS and not name.startswith("unique")
+]
+
+
+def _is_given(value: object) -> bool:
+    """`using()` adds a tag of its own if it removes an option."""
+    return value is not None and value != [_OWN_OPTIONS_TAG]
 
 
 class EagerWarnings:
@@ -32,13 +34,14 @@ class EagerWarnings:
 
     def before_job(self, job: QueuedJob) -> None:
         app = job.task.app
-        names = [name for name in _IGNORED_OPTIONS if job.options.get(name) is not None]
-        of_app = {
+        names = [name for name in _IGNORED_OPTIONS if _is_given(job.options.get(name))]
+        others = {
+            "external": job.task.is_external,
             "schedule": app._schedules,
             "App(queues=...)": app.queues,
             "around_worker hooks": app._worker_hooks,
         }
-        self._ignore(job, [*names, *job.task._backoff, *(name for name in of_app if of_app[name])])
+        self._ignore(job, [*names, *job.task._backoff, *(name for name in others if others[name])])
 
     def after_job(self, job: QueuedJob) -> None:
         if job.events:

@@ -339,7 +339,7 @@ def _holds_key(job: QueuedJob, against: QueuedJob) -> bool:
         return not needs_success or job._finished is None or job.state == "SUCCEEDED"
     if take_metadata(against._sent_params, ENQUEUED_BY)[1] == job.id:
         return False
-    until_started = job.options.get("unique_until") == "started"
+    until_started = _native._row_options(job.options).get("unique_until") == "started"
     return job._started is None if until_started else job._finished is None
 
 
