@@ -142,7 +142,15 @@ def exception_classes(retry_on: Any) -> tuple[type[BaseException], ...]:
 def backoff_options(options: Mapping[str, Any]) -> dict[str, float]:
     """Returns the options of the backoff in seconds, or raises Invalid."""
     given = (name for name in BACKOFF_KEYWORDS if options.get(name) is not None)
-    return {name: _native._to_seconds(options[name], name) for name in given}
+    seconds = {name: _native._to_seconds(options[name], name) for name in given}
+    if "max_backoff" in seconds and seconds["max_backoff"] < seconds.get("backoff", 0):
+        from ._log import warn_caller  # noqa: PLC0415 - logging is slow to import
+
+        warn_caller(
+            f"max_backoff={options['max_backoff']!r} limits only the doubling, so each retry waits "
+            f"for backoff={options['backoff']!r}; lower backoff, or raise max_backoff"
+        )
+    return seconds
 
 
 def only_job_options(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -155,3 +155,10 @@ def test_an_invalid_option_is_refused_at_the_definition(options, message):
         headrace.App("shop").task(lambda: None, name="shop.charge", **options)
     with pytest.raises(headrace.Invalid, match=message):
         headrace.App("shop", defaults=options)
+
+
+def test_a_max_backoff_below_the_backoff_causes_a_warning():
+    app = headrace.App("shop")
+    with pytest.warns(RuntimeWarning, match="each retry waits for backoff='5m'") as caught:
+        app.task(lambda: None, name="mail", backoff="5m", max_backoff="1m")
+    assert [one.filename for one in caught] == [__file__]
