@@ -137,7 +137,7 @@ JobOutcome run_job(const Kept& kept, RunningJob& job) {
   const auto mark = begin_job_programs();
   const auto result =
       py::reinterpret_steal<py::object>(call_shielded(function.ptr(), object.get().ptr()));
-  end_job_programs(mark, job.stopping());
+  end_job_programs(mark, job.stop_reason() != StopReason::kNone);
   if (!result) return failed_now(job);
   auto outcome = succeeded(result);
   const bool later = outcome.end().kind != JobEnd::Kind::kOk &&  // a future is no value

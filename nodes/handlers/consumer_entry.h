@@ -31,6 +31,8 @@ struct ConsumerEntry {
   Log warn{};
   std::function<void(std::function<void()>)> call_back{};  // Runs user code on a worker.
   std::weak_ptr<CallTarget> node{};
+  std::shared_ptr<std::atomic<MonoTime>> next_early_success_warning =
+      std::make_shared<std::atomic<MonoTime>>(MonoTime::min());
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.
@@ -41,6 +43,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
+  std::atomic<bool> has_seen_stop{false};  // RunningJob::stopping() has returned true.
   std::atomic<StopReason> stop_reason{StopReason::kNone};
   std::atomic<MonoTime> kill_at{kNever};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().

@@ -98,8 +98,13 @@ std::string_view RunningJob::key() const { return state_.job->terms->key; }
 std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
 Headers RunningJob::headers() const { return decode_headers(state_.job->terms->headers); }
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
-bool RunningJob::stopping() const { return state_.stopping.load(); }
 StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }
+
+bool RunningJob::stopping() const {
+  if (!state_.stopping.load()) return false;
+  state_.has_seen_stop = true;
+  return true;
+}
 
 std::optional<Millis> RunningJob::time_until_kill() const {
   const MonoTime kill_at = state_.kill_at.load();

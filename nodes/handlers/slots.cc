@@ -5,6 +5,7 @@
 
 #include "nodes/events/waits.h"
 #include "nodes/handlers/deferred_wait.h"
+#include "nodes/handlers/early_success.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -95,9 +96,13 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
     run.consumer->warn(LogCode::warning("job.attempt_failed"),
                        "job " + run.job->id.hex() + " at " + run.job->topic + fate + end.error);
   }
-  if (RunUpdates* updates = run.updates.load()) {
+  RunUpdates* updates = run.updates.load();
+  if (updates != nullptr) {
     if (auto outputs = updates->close(); end.kind == JobEnd::Kind::kOk)
       end.outputs = std::move(outputs);
+  }
+  if (run.has_seen_stop && end.kind == JobEnd::Kind::kOk) warn_of_early_success(run, end);
+  if (updates != nullptr) {
     if (run.lent) take_back_now(run);
     run.stopping = true;
     run.consumer.reset();

@@ -49,7 +49,7 @@ TaskParts::TaskParts(std::vector<JobSpec> all) {
 
 std::stop_token stop_token(RunningJob& job) {
   std::stop_source source;
-  if (job.stopping()) {
+  if (runtime::state_of(job).stopping) {
     source.request_stop();
   } else {
     job.on_stop([source](StopReason) mutable { source.request_stop(); });

@@ -67,7 +67,8 @@ class RunningJob:
 
         The job was stopped, passed a time limit or went to another worker, or the node is closing.
         An unreachable owner also sets it, if the job is ordered or has a concurrency limit.
-        Returning may still count as success, so raise `HandBack` to break off.
+        Returning may still count as success, so raise `HandBack` to break off. The node warns of a
+        success after this property was true.
         """
 
     @property

@@ -197,7 +197,7 @@ class JobInbox final {
   std::optional<InboxJob> remove(InboxTicket ticket) {
     if (find(ticket) == nullptr) return std::nullopt;
     InboxJob one = std::move(running_->extract(ticket).mapped());
-    end_job_programs(one.mark, one.job.job().stopping());
+    end_job_programs(one.mark, one.job.job().stop_reason() != StopReason::kNone);
     return one;
   }
 
@@ -226,7 +226,7 @@ std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) 
     });
     const bool open = arrivals->add([&](JobArrivals::Batch& batch) {
       batch.jobs.push_back(one);
-      if (job.stopping()) batch.news.push_back(ticket);
+      if (job.stop_reason() != StopReason::kNone) batch.news.push_back(ticket);
     });
     return open ? JobOutcome::later() : JobOutcome::hand_back();
   };

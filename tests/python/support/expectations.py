@@ -30,3 +30,8 @@ def records(caplog: pytest.LogCaptureFixture, level: int) -> list[str]:
         for one in caplog.records
         if one.name == "headrace" and one.levelno == level
     ]
+
+
+def coded(caplog: pytest.LogCaptureFixture, code: str) -> list[str]:
+    """Returns the messages that were logged with this code."""
+    return [one.getMessage() for one in caplog.records if getattr(one, "headrace_code", "") == code]

@@ -255,6 +255,9 @@ class Attempt:
             inbox.fail(self._ticket, None if is_requeued else error)
         else:
             if self.job.stop_reason is not None:
+                if self._cancelled_for is not None:
+                    # The handler has suppressed its cancellation, which counts as seeing the stop.
+                    _ = self.job.stopping
                 await self.outlast_work()
                 self._log_time_limit(None)
             inbox.succeed(self._ticket, result)
