@@ -234,6 +234,7 @@ class EventPlane final : public EventPort {
     std::atomic<bool> removed{false};        // no further one may start
     bool running HEADRACE_GUARDED_BY(&EventPlane::mutex_) = false;
     bool quick HEADRACE_GUARDED_BY(&EventPlane::mutex_) = true;
+    bool warns_of_drops HEADRACE_GUARDED_BY(&EventPlane::mutex_) = false;  // Until it has warned.
     std::array<Nanos, 2> requests
         HEADRACE_GUARDED_BY(&EventPlane::mutex_){};  // what the last ones took
     // The last extras that had only a program's headers, and those headers. Events tend to repeat
@@ -271,6 +272,7 @@ class EventPlane final : public EventPort {
   void keep_pace(std::size_t payload_bytes);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
   void pass_drops(RegistrationId id, const Runner& runner) const HEADRACE_REQUIRES(mutex_);
+  std::optional<Note> first_drops(RegistrationId id, Runner& runner) HEADRACE_REQUIRES(mutex_);
   std::vector<RegistrationInfo> list_registrations(std::size_t most) const HEADRACE_REQUIRES(mutex_);
   void let_go_of(std::shared_ptr<Asked> asked);
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };

@@ -8,10 +8,11 @@
 #include "core/wire/event_extras.h"
 #include "headrace/limits/shared_memory.h"
 #include "nodes/events/aligned_payload.h"
+#include "nodes/events/already_reported.h"
 #include "nodes/events/answering.h"
 #include "nodes/events/event_plane.h"
-#include "nodes/events/already_reported.h"
 #include "nodes/events/waits.h"
+#include "nodes/events/warnings.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/system/thread.h"
@@ -46,6 +47,9 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
   auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
   auto question = registration->question;
+  // A buffer without backpressure drops events itself, so its subscription does the warning.
+  const bool warns_of_drops = has_default_buffer(wanted.overflow, wanted.queue.has_value()) &&
+                              (!buffer || buffer->has_backpressure());
   if (question) evaluate = evaluators_.for_registration(question, wanted.phase, std::move(warn));
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
@@ -54,6 +58,7 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
   runners_.emplace(
       *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase,
                                     std::move(buffer)));
+  runners_.at(*id)->warns_of_drops = warns_of_drops;
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
@@ -72,6 +77,15 @@ void EventPlane::drain(RegistrationId id) {
 void EventPlane::pass_drops(RegistrationId id, const Runner& runner) const {
   const auto* use = runner.buffer ? machine_.intake().use(id) : nullptr;
   if (use != nullptr) runner.buffer->set_feeder_drops(use->dropped);
+}
+
+std::optional<Note> EventPlane::first_drops(RegistrationId id, Runner& runner) {
+  const auto* use = runner.warns_of_drops ? machine_.intake().use(id) : nullptr;
+  if (use == nullptr || use->dropped == 0) return {};
+  const auto* registration = machine_.intake().registrations().find(id);
+  if (registration == nullptr) return {};
+  runner.warns_of_drops = false;
+  return overflow_warning(registration->pattern.text(), use->dropped);
 }
 
 void EventPlane::report_drops(RegistrationId id) {
@@ -233,7 +247,10 @@ void EventPlane::run(RegistrationId id) {
     ended_.notify_all();
     return leave(lock);
   }
+  // Only a registration with a backlog gets here, so the others do not pay for the check.
+  auto warning = first_drops(id, *runner);
   leave(lock);
+  if (warning) hooks_.note(warning->code, std::move(warning->text));
   if (!runner->buffer || !runner->buffer->pause()) hooks_.schedule(id);
 }
 

@@ -183,10 +183,17 @@ def to_its_end(fn: Callable[[Any], object]) -> Callable[[Any], None]:
     """A durable callback. Work that it has only begun must not count as done."""
 
     def callback(event: Any) -> None:
-        begun = fn(event)
-        if isinstance(begun, Future):
-            begun.result()
-        elif begun is not None and isinstance(begun, Awaitable):
+        try:
+            begun = fn(event)
+            if isinstance(begun, Future):
+                begun.result()
+                return
+        except Exception as error:
+            from ._failure import warn_of_job_outcome  # noqa: PLC0415 - logging is slow to import
+
+            warn_of_job_outcome(error)
+            raise
+        if begun is not None and isinstance(begun, Awaitable):
             raise Invalid(
                 "the durable callback returned an awaitable, which Headrace cannot await; "
                 "return asyncio.run_coroutine_threadsafe(coroutine, loop) instead"

@@ -15,12 +15,15 @@ from ._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry, deciding, memb
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
 _ERROR_BYTES = 2000  # A node cuts a job's error at limits::kErrorBytes.
+_misplaced_outcomes: set[type[BaseException]] = set()
 
 in_worker = False
 """Whether this process runs tasks for `headrace worker`, which logs every permanent failure.
 
 Elsewhere, the failures that a handler or its time limit has asked for print nothing by default.
 """
+has_imported_app = False
+"""Whether this process is a worker's child, and runs code that its parent has not run."""
 reporters: list[Callable[[str, str, str, BaseException | None, Mapping[str, str]], None]] = []
 """Each function receives the arguments of `log_final()`, whatever the level of the log is."""
 is_excluded: ContextVar[Callable[[BaseException], bool]] = ContextVar(
@@ -105,6 +108,8 @@ def log(
     counts = stop_reason not in ("stopped", "lost", "time_limit")
     is_final = counts and not is_requeued and ends_job(cause, is_last_attempt)
     line = _clean(_line(cause, traceback.TracebackException.from_exception(cause)))
+    if has_imported_app and type(cause).__name__ == "BdbQuit":
+        line += "; this process has no terminal, so start the worker with --foreground to debug"
     what = "was handed back" if is_requeued else "failed"
     message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
     deliberate = (Cancel, GiveUp, HandBack, Retry)
@@ -115,6 +120,20 @@ def log(
         _log.warning("job.handler_failed", *message, exception=None if is_final else exception)
     if is_final and (in_worker or not is_deliberate):
         log_final(job, topic, with_cause(line, exception), exception)
+
+
+def warn_of_job_outcome(error: BaseException) -> None:
+    """Warns once for each class if the callback of a durable event raises the outcome of a job."""
+    kind = type(error)
+    if isinstance(error, (Cancel, GiveUp, HandBack, Retry)) and kind not in _misplaced_outcomes:
+        _misplaced_outcomes.add(kind)
+        _log.warning(
+            "durable.outcome_ignored",
+            "the callback of a durable event has raised %s, which applies only to jobs, so the "
+            "attempt fails as with any exception; return to skip an event, or set max_attempts and "
+            "backoff in headrace.Durable",
+            kind.__name__,
+        )
 
 
 def log_final(

@@ -122,6 +122,8 @@ class Registration:
             elif isinstance(result, concurrent.futures.Future):
                 await asyncio.wrap_future(result)
         except Exception as error:
+            if self._durable:
+                _failure.warn_of_job_outcome(error)
             self._fail(error)
         else:
             self._reader.finish(None)
