@@ -24,6 +24,15 @@ std::vector<std::weak_ptr<OpenClient>>& used_clients() {
   return *clients;
 }
 
+// A process of `multiprocessing` ends with os._exit(), which skips close_all().
+void drain_at_exit_of_child() {
+  if (exiting() ||
+      PyDict_GetItemString(PyImport_GetModuleDict(), "multiprocessing.util") == nullptr)
+    return;
+  py::module_::import("headrace._forks")
+      .attr("call_at_exit_of_child")(py::cpp_function(&OpenClient::drain_all));
+}
+
 }  // namespace
 
 OpenClient::~OpenClient() {
@@ -39,7 +48,10 @@ void OpenClient::forget_parents_client() {
 }
 
 std::shared_ptr<Client> OpenClient::get() {
-  if (!client_ || forks_ != forks()) cooperate_with_gevent();  // Other threads may run meanwhile.
+  if (!client_ || forks_ != forks()) {  // Other threads may run meanwhile.
+    cooperate_with_gevent();
+    drain_at_exit_of_child();
+  }
   if (closed_) raise({Code::kClosed, "the client is closed"});
   if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});
   forget_parents_client();
@@ -67,6 +79,21 @@ void OpenClient::close(Millis drain) {
     closing.reset();
   }
   if (PyErr_Occurred() == nullptr) drop_kept();
+}
+
+void OpenClient::drain_all() {
+  std::vector<std::shared_ptr<Client>> clients;
+  for (const auto& one : used_clients()) {
+    const auto open = one.lock();
+    if (open && open->client_ && open->forks_ == forks()) clients.push_back(open->client_);
+  }
+  const auto deadline = runtime::mono_now() + timers::kDrain;
+  {
+    const GilRelease release;
+    for (const auto& one : clients) client::connection_of(*one)->drain(deadline);
+    clients.clear();
+  }
+  if (PyErr_Occurred() != nullptr) throw py::error_already_set();
 }
 
 void OpenClient::close_all() {

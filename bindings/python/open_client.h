@@ -31,6 +31,8 @@ class OpenClient final : public Host, public std::enable_shared_from_this<OpenCl
   void close(Millis drain);
   // Closes all clients at the end of the interpreter.
   static void close_all();
+  // Waits for the submitted jobs of all clients, and leaves the clients open.
+  static void drain_all();
 
  private:
   void forget_parents_client();

@@ -1,4 +1,4 @@
-"""Lets a process that a callback starts with `multiprocessing` end with its own exit code.
+"""Lets a process of `multiprocessing` end with its own exit code, and with its jobs stored.
 
 Python did not start the threads that run callbacks, so `threading` represents each by a dummy. In
 a forked child that dummy becomes the main thread. Older versions of Python then fail an assertion
@@ -7,6 +7,23 @@ when the child ends, and `multiprocessing` reports exit code 1 although the chil
 
 import os
 import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from multiprocessing.util import Finalize
+
+_finalizer: "Finalize[None] | None" = None
+
+
+def call_at_exit_of_child(function: "Callable[[], None]") -> None:
+    """Has a process of `multiprocessing`, which skips `atexit`, call `function` once at its end."""
+    from multiprocessing import current_process, util  # noqa: PLC0415 - the program has imported it
+
+    global _finalizer  # noqa: PLW0603 - a process needs only one
+    is_registered = _finalizer is not None and _finalizer.still_active()  # A fork drops it.
+    if not is_registered and current_process().name != "MainProcess":
+        _finalizer = util.Finalize(None, function, exitpriority=0)
 
 
 def _replace_dummy_main_thread() -> None:

@@ -168,3 +168,28 @@ def test_a_program_exits_with_open_waits(hub, left_open):
         """,
         hub.endpoint,
     )
+
+
+def test_a_process_of_multiprocessing_stores_its_submitted_jobs_before_it_ends(hub, client):
+    run(
+        """
+        import multiprocessing, sys, warnings, headrace
+
+        warnings.simplefilter("ignore", DeprecationWarning)
+        client = headrace.connect(sys.argv[1], timeout=30)
+
+        def submit(generation):
+            for _ in range(50):
+                client.jobs.submit("from.child")
+            if generation < 2:
+                child = multiprocessing.get_context("fork").Process(target=submit, args=[2])
+                child.start()
+                child.join()
+
+        child = multiprocessing.get_context("fork").Process(target=submit, args=[1])
+        child.start()
+        child.join()
+        """,
+        hub.endpoint,
+    )
+    assert client.jobs.count(topic="from.child") == 100
