@@ -9,7 +9,7 @@ from datetime import datetime
 from types import CodeType
 from typing import TYPE_CHECKING, Any
 
-from . import _redefinitions
+from . import _log, _redefinitions
 from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound
 from ._schedule_info import ScheduleInfo, schedule_info
 from ._schedule_spec import (
@@ -121,7 +121,16 @@ class Schedules:
         return self._set(name, schedule_fields(when, job, event, options), timeout)
 
     def _set(self, name: str, fields: dict[str, Any], timeout: Seconds = 30.0) -> ScheduleInfo:
-        return schedule_info(self._calls.set(name, fields, timeout))
+        info = schedule_info(self._calls.set(name, fields, timeout))
+        if info.state == "finished" and info.remark:  # A schedule that has fired has no remark.
+            _log.warning(
+                "schedule.never_due",
+                "schedule %s will never fire, because its times have passed; check its times and "
+                "its time zone, which is %s",
+                name,
+                info.tz,
+            )
+        return info
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ScheduleInfo]:
         """Returns all schedules, sorted by name."""
@@ -167,7 +176,7 @@ class Schedules:
         *,
         name: str | None = None,
         params: object = None,
-        parallel: int = 1,
+        parallel: int | None = None,
         timeout: Seconds = 30.0,
         **options: object,
     ) -> None:
@@ -191,8 +200,8 @@ class Schedules:
             self._definitions[name] = code
         consumer = None
         try:
-            consumer = node.consume(topic, function, parallel)
-            self._calls.set(name, fields, timeout)
+            consumer = node.consume(topic, function, 1 if parallel is None else parallel)
+            self._set(name, fields, timeout)
         except BaseException:
             self._taken.discard(name)
             if consumer is not None:
@@ -201,3 +210,10 @@ class Schedules:
         if before := self._consumers.get(name):
             before.stop()
         self._consumers[name] = consumer
+        if parallel is None and options.get("overlap") == "allow":
+            _log.warning(
+                "schedule.overlap_needs_parallel",
+                'schedule %s has overlap="allow", but this node runs one of its jobs at a time; '
+                "pass parallel= with the number of runs that may overlap here",
+                name,
+            )

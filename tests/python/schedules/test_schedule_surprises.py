@@ -11,6 +11,7 @@ from datetime import datetime, timedelta, timezone
 import headrace
 import pytest
 from commands import say, with_file
+from expectations import coded
 from processes import Daemon, Process, run_command
 from schedule_support import NEVER_SOON, names, rows, table
 from waiting import wait_for
@@ -134,3 +135,26 @@ def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
     assert "unfinished" in listed() and "SUCCEEDED" not in listed()
     shown = rows(say(node, "schedule show nightly").stdout)
     assert shown["outcome"] == ["unfinished"] and "SUCCEEDED" in shown["earlier run"][0]
+
+
+def test_a_schedule_whose_times_have_passed_warns_unless_it_has_fired(node, caplog):
+    now = datetime.now(timezone.utc)
+    once = {"job": "report", "first": now, "last": now + timedelta(minutes=1)}
+    node.schedules.set("once", "every 1h", **once)
+    wait_for(lambda: node.jobs.count(topic="report"))
+    assert node.schedules.set("once", "every 1h", **once).state == "finished"
+    assert not coded(caplog, "schedule.never_due")
+    node.schedules.set("past", "at 2021-01-01 09:00", job="report")
+    node.schedule("at 2021-01-01 09:00", name="decorated")(print)
+    assert [text.split()[1] for text in coded(caplog, "schedule.never_due")] == [
+        "past",
+        "decorated",
+    ]
+
+
+def test_overlapping_runs_without_parallel_cause_a_warning(node, caplog):
+    node.schedule(NEVER_SOON, name="plain")(print)
+    node.schedule(NEVER_SOON, name="chosen", overlap="allow", parallel=1)(print)
+    node.schedule(NEVER_SOON, name="forgotten", overlap="allow")(print)
+    [message] = coded(caplog, "schedule.overlap_needs_parallel")
+    assert "schedule forgotten" in message
