@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import postgres
-from processes import Process, closed_port, run_command
+from processes import Process, Terminal, closed_port, run_command
 from worker_site import LEAF
 
 PROJECT = Path(__file__).parent / "project"
@@ -87,6 +87,9 @@ class Site:
 
     def manage(self, *arguments):
         return self._run("manage.py", *arguments)
+
+    def manage_at_terminal(self, *arguments):
+        return Terminal([sys.executable, "manage.py", *arguments], **self._context())
 
     def run(self, code):
         """Runs a script whose assertions must hold, and returns its output."""
