@@ -53,7 +53,18 @@ class _Tracing:
     def __init__(self, provider: trace.TracerProvider | None, parent: str) -> None:
         self._tracer = trace.get_tracer("headrace", __version__, provider, _SCHEMA)
         self._parent = parent
+        self._provider = provider
         self._has_warned = False
+
+    def warn_of_other_settings(self, provider: trace.TracerProvider | None, parent: str) -> None:
+        """A later call that leaves a setting at its default does not ask for a change."""
+        in_use = self._provider or trace.get_tracer_provider()
+        if provider not in (None, in_use) or parent not in ("prompt", self._parent):
+            _log.warning(
+                "task.trace_options_ignored",
+                "otel.instrument() ignores its options, because an earlier call or the launcher "
+                "opentelemetry-instrument has turned tracing on; call otel.uninstrument() first",
+            )
 
     @contextmanager
     def enqueue(self, topic: str, count: int) -> Iterator[_EnqueueSpan]:
@@ -221,7 +232,9 @@ def instrument(
     tracer_provider: trace.TracerProvider | None = None,
     parent: Literal["prompt", "always", "never"] = "prompt",
 ) -> None:
-    """Traces the enqueues and the jobs of all tasks in this process. A second call has no effect.
+    """Traces the enqueues and the jobs of all tasks in this process.
+
+    A second call has no effect, and logs a warning if it asks for other options.
 
     Args:
         tracer_provider: The provider to use instead of the global one.
@@ -236,6 +249,8 @@ def instrument(
         _current = _Tracing(tracer_provider, parent)
         TaskRunner.tracer = _current
         EnqueueHooks.start_span = _current.enqueue
+    else:
+        _current.warn_of_other_settings(tracer_provider, parent)
 
 
 def uninstrument() -> None:

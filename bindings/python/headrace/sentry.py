@@ -29,9 +29,10 @@ except ModuleNotFoundError:
         "headrace.sentry needs the package sentry-sdk; install headrace[sentry]"
     ) from None
 
-from . import _failure
+from . import _failure, _log
 from ._headrace import RunningJob
 from ._outcome import HandBack
+from ._process_index import process_index
 from ._tasks.enqueue_hooks import EnqueueHooks
 from ._tasks.hooks import Hook, shared_job_hooks
 
@@ -66,6 +67,13 @@ class HeadraceIntegration(Integration):
     @staticmethod
     def setup_once() -> None:
         """Installs the hooks. `sentry_sdk.init()` calls this method."""
+        if _failure.has_imported_app and process_index() == 0:
+            _log.warning(
+                "worker.sentry_too_late",
+                "Sentry is set up in a worker hook or a task, which the worker's parent process "
+                "does not run, so Sentry misses crashes and time limits; call sentry_sdk.init() "
+                "when the app's module is imported",
+            )
         reporter = _Reporter(sentry_sdk.get_isolation_scope())
         shared_job_hooks.append(Hook("around_job", reporter.around_job, "job"))
         EnqueueHooks.sentry_trace = _trace_headers

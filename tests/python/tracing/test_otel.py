@@ -8,6 +8,7 @@ from contextlib import closing
 import headrace
 import pytest
 from collectors import DEADLINE, Traces
+from expectations import coded
 from headrace import otel, outbox
 from opentelemetry import baggage, context
 from opentelemetry.semconv._incubating.attributes import messaging_attributes
@@ -231,8 +232,12 @@ def test_a_failed_enqueue_is_an_error(traces, tracer, idle):
     assert span.is_error and span.attributes["error.type"] == "headrace.NotFound"
 
 
-def test_a_second_call_has_no_effect_and_one_call_undoes_both(traces, tracer, idle, node):
+def test_a_second_call_has_no_effect_and_one_call_undoes_both(traces, tracer, idle, node, caplog):
     otel.instrument(tracer_provider=traces.provider)
+    otel.instrument()
+    assert not coded(caplog, "task.trace_options_ignored")
+    otel.instrument(parent="never")
+    assert len(coded(caplog, "task.trace_options_ignored")) == 1
     traces.one(job=idle.enqueue().id)
     otel.uninstrument()
     with tracer.start_as_current_span("request"):

@@ -16,13 +16,17 @@ def test_a_worker_imports_modules_and_whole_packages(site):
         "jobs/__main__.py": "raise SystemExit(9)",
         "jobs/deep/__init__.py": "",
         "jobs/deep/bills.py": TASK.format("bill"),
+        "jobs/loose/refunds.py": TASK.format("refund"),
+        "jobs/scripts/tidy.py": "raise SystemExit(9)",
     }
-    (site.folder / "jobs/deep").mkdir(parents=True)
     for name, text in files.items():
+        (site.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (site.folder / name).write_text(text)
     worker, client = site.back_end(app="shop:app")
     assert worker.ready["tasks"] == ["shop.bill", "shop.send"]
     assert client.jobs.add("shop.bill").result(DEADLINE) == 7
+    worker.wait_for_log("loose/refunds.py defines tasks")
+    assert worker.log().count("skips a folder without __init__.py") == 1
 
     (site.folder / "mail.py").unlink()
     done = site.run("shop:app", "--node", worker.ready["listen"])

@@ -90,3 +90,66 @@ def test_a_queue_that_nothing_uses_causes_a_warning(site):
     assert "--limit names the queue gpus" in gpus and gpus.endswith("did you mean 'gpu'?")
     assert infer.endswith("did you mean 'gpu', the queue of the task lab.infer?")
     assert "--queues names the queue routet" in routet and routet.endswith("'routed'?")
+
+
+CARELESS = """
+import sentry_sdk, time
+from headrace.sentry import HeadraceIntegration
+
+@app.around_worker
+def start_sentry():
+    sentry_sdk.init(integrations=[HeadraceIntegration()], auto_enabling_integrations=False)
+    yield
+
+@app.around_job
+def swallow(job):
+    try:
+        yield
+    except (KeyError, headrace.Retry):
+        pass
+
+@app.task
+def missing() -> None:
+    raise KeyError
+
+@app.task
+def busy() -> None:
+    raise headrace.Retry
+
+@app.task
+async def async_busy() -> None:
+    raise headrace.Retry
+
+@app.task(max_attempts=1)
+def debugged() -> None:
+    breakpoint()
+    print("not reached")
+
+@app.task
+def long() -> None:
+    open("began", "w").close()
+    while not headrace.current_job().stopping:
+        time.sleep(0.01)
+"""
+
+
+@pytest.mark.slow
+def test_a_worker_warns_of_mistakes_in_hooks_and_tasks(site):
+    (site.folder / "lab.py").write_text(LAB + CARELESS)
+    worker, client = site.back_end("--drain=0", app="lab")
+    assert len(logged(site, "worker.sentry_too_late")) == 1
+
+    for task in ["missing", "busy", "async_busy"] * 2:
+        assert client.jobs.add(f"lab.{task}").result(DEADLINE) is None
+    topics = [line.split()[4] for line in logged(site, "task.outcome_swallowed")]
+    assert topics == ["lab.busy", "lab.async_busy"]
+
+    with pytest.raises(headrace.JobFailed, match="BdbQuit"):
+        client.jobs.add("lab.debugged").result(DEADLINE)
+    assert "--foreground" in logged(site, "job.handler_failed")[0]
+
+    job = client.jobs.add("lab.long")
+    wait_for((site.folder / "began").exists, DEADLINE)
+    assert worker.stop() == 0
+    [line] = logged(site, "job.success_after_stop")
+    assert job.id in line

@@ -61,8 +61,12 @@ def import_modules(include: Sequence[str], load: Callable[[str], object] = impor
     """Imports the modules of `App(include=...)`, and all modules in its packages."""
     import pkgutil  # noqa: PLC0415 - a program that only enqueues does not need it
 
-    names = list(include)
+    from .skipped_modules import warn_of_skipped_modules  # noqa: PLC0415
+
+    names, packages = list(include), {}
     while names:
         name = names.pop(0)
-        inside = pkgutil.iter_modules(getattr(load(name), "__path__", []))
+        packages[name] = list(getattr(load(name), "__path__", []))
+        inside = pkgutil.iter_modules(packages[name])
         names += [f"{name}.{one.name}" for one in inside if one.name != "__main__"]
+    warn_of_skipped_modules(packages)

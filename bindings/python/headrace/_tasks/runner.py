@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from .._headrace import Invalid, RunningJob
 from .._job_context import AFTER_FAILURE, AppOfJob, has_failed, is_after_failure, running
-from .._outcome import Cancel, CannotRun
+from .._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry
 from .._task_options import exception_classes
 from .._values import Signature
 from .._values.passing import PARTS
@@ -23,6 +23,8 @@ from .workflow import Gathered, Workflow
 if TYPE_CHECKING:
     from .results import Results
     from .retries import RetryFilter
+
+_OUTCOMES = (Cancel, GiveUp, HandBack, Retry)
 
 
 class JobTracer(Protocol):
@@ -59,6 +61,7 @@ class TaskRunner:
         self._signature = signature
         self._hooks = shared_job_hooks, hooks  # Both lists may grow later.
         self._enqueue_hooks = enqueue_hooks
+        self._has_warned_of_hook = False
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
         params = self._params_of(job)
@@ -80,22 +83,50 @@ class TaskRunner:
         return call(function, job) if tracer is None else tracer.run_in_span(call, function, job)
 
     def _enter_hooks_and_call(self, function: Callable[..., Any], job: RunningJob) -> Any:
+        outcome = None
         with ExitStack() as stack:
             for hook in chain(*self._hooks):
                 if not hook.is_async:
                     hook.enter(stack, job)
                     stack.push(_note_failure)
-            return self.call(function, job)
+            try:
+                return self.call(function, job)
+            except _OUTCOMES as error:
+                outcome = type(error)
+                raise
+        return self._after_swallowing(job, outcome)
 
     async def acall_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
+        outcome = None
         async with AsyncExitStack() as stack:
             if (tracer := TaskRunner.tracer) is not None:
                 stack.enter_context(tracer.process(job))
             for hook in chain(*self._hooks):
                 await hook.aenter(stack, job)
                 stack.push(_note_failure)
-            return await self.acall(function, job)
+            try:
+                return await self.acall(function, job)
+            except _OUTCOMES as error:
+                outcome = type(error)
+                raise
+        return self._after_swallowing(job, outcome)
+
+    def _after_swallowing(self, job: RunningJob, outcome: type[Exception] | None) -> Any:
+        """A hook may turn an error into a success, but it rarely means to overrule the task."""
+        if outcome is None or self._has_warned_of_hook:
+            return
+        from .. import _log  # noqa: PLC0415 - logging is slow to import
+
+        self._has_warned_of_hook = True
+        _log.warning(
+            "task.outcome_swallowed",
+            "job %s at %s has raised %s, but an around_job hook has swallowed the exception, so "
+            "the job succeeds with None; end the hook's `except` block with `raise`",
+            job.id,
+            self._topic,
+            "Cancel" if outcome is CannotRun else outcome.__name__,
+        )
 
     def _params_of(self, job: RunningJob) -> dict[str, Any]:
         try:

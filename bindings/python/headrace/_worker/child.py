@@ -185,6 +185,7 @@ def _run(assignment: Assignment, parent: Channel) -> Child:
         os.chdir(assignment.folder)
     sys.path[:], sys.argv[:] = assignment.path, assignment.argv
     app = load_app(assignment.app)
+    _failure.has_imported_app = True
     with Signals() as signals:
         child = Child(assignment, app, parent, signals)
         if not child.run():
