@@ -12,6 +12,7 @@ from datetime import datetime, timedelta, timezone
 import headrace
 import pytest
 from commands import say, with_file
+from expectations import coded
 from processes import Daemon, Process, run_command
 from schedule_support import NEVER_SOON, names, rows, table
 from waiting import first_that, wait_for
@@ -157,3 +158,26 @@ def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node, relea
     finally:
         end.set()
     second.result(60)
+
+
+def test_a_schedule_whose_times_have_passed_warns_unless_it_has_fired(node, caplog):
+    now = datetime.now(timezone.utc)
+    once = {"job": "report", "first": now, "last": now + timedelta(minutes=1)}
+    node.schedules.set("once", "every 1h", **once)
+    wait_for(lambda: node.jobs.count(topic="report"))
+    assert node.schedules.set("once", "every 1h", **once).state == "finished"
+    assert not coded(caplog, "schedule.never_due")
+    node.schedules.set("past", "at 2021-01-01 09:00", job="report")
+    node.schedule("at 2021-01-01 09:00", name="decorated")(print)
+    assert [text.split()[1] for text in coded(caplog, "schedule.never_due")] == [
+        "past",
+        "decorated",
+    ]
+
+
+def test_overlapping_runs_without_parallel_cause_a_warning(node, caplog):
+    node.schedule(NEVER_SOON, name="plain")(print)
+    node.schedule(NEVER_SOON, name="chosen", overlap="allow", parallel=1)(print)
+    node.schedule(NEVER_SOON, name="forgotten", overlap="allow")(print)
+    [message] = coded(caplog, "schedule.overlap_needs_parallel")
+    assert "schedule forgotten" in message
