@@ -23,6 +23,20 @@ std::string failure_filter_suffix(const Request& request) {
          std::to_string(std::hash<std::string>{}(request.fingerprint(failure_filter_names())));
 }
 
+// A group's ID also has this mark for each owner that was offline when the group was listed. A
+// change leaves out the jobs of those owners, because the user has not seen them.
+std::string offline_owner_mark(const NodeId& owner) {
+  constexpr std::size_t kDigits = 8;
+  return "-o" + owner.hex().substr(0, kDigits);
+}
+
+std::string listed_group_id(const Request& request, const Failures& failures,
+                            const FailureGroup& group) {
+  auto id = group.id;
+  for (const OwnerInfo& owner : failures.away) id += offline_owner_mark(owner.id);
+  return id + failure_filter_suffix(request);
+}
+
 FailureGroup requested_failure_group(const Failures& failures, const std::string& id) {
   return find_failure_group(failures.jobs, id.substr(0, id.find('-')));
 }
@@ -48,10 +62,11 @@ Json frequent_values(const FailureGroup& group, std::string JobInfo::*field) {
   return values;
 }
 
-Json failure_group_json(const Request& request, const FailureGroup& group) {
+Json failure_group_json(const Request& request, const Failures& failures,
+                        const FailureGroup& group) {
   const JobInfo& latest = *group.jobs.front();
   const auto same = std::ranges::count(group.jobs, latest.error, &JobInfo::error);
-  return {{"group", group.id + failure_filter_suffix(request)},
+  return {{"group", listed_group_id(request, failures, group)},
           {"key", group.key},
           {"count", group.jobs.size()},
           {"error", latest.error},
@@ -66,7 +81,7 @@ Json largest_failure_groups(const Request& request, const Failures& failures, Gr
   auto groups = group_failures(failures.jobs, by);
   groups.resize(std::min(groups.size(), limits::kConsoleFailureGroups));
   Json json = Json::array();
-  for (const auto& group : groups) json.push_back(failure_group_json(request, group));
+  for (const auto& group : groups) json.push_back(failure_group_json(request, failures, group));
   return json;
 }
 
@@ -88,10 +103,11 @@ Result<Json> show_failure_group(const Request& request) {
     if (jobs.size() == limits::kConsoleListedJobs) break;
     jobs.push_back(cli::to_json(*job));
   }
-  return Json{{"group", group.jobs.empty() ? Json(nullptr) : failure_group_json(request, group)},
-              {"jobs", std::move(jobs)},
-              {"unread", failures.unread},
-              {"away", cli::to_json(to_value(failures.away))}};
+  return Json{
+      {"group", group.jobs.empty() ? Json(nullptr) : failure_group_json(request, failures, group)},
+      {"jobs", std::move(jobs)},
+      {"unread", failures.unread},
+      {"away", cli::to_json(to_value(failures.away))}};
 }
 
 // The group may have gained jobs since the user confirmed the change: new failures, and old
@@ -113,7 +129,8 @@ Result<Json> change_failure_group(const Request& request, const control::Choose&
   std::ranges::reverse(group.jobs);
   std::map<NodeId, std::vector<std::vector<JobInfo>>> pages_by_owner;
   for (const auto* job : group.jobs) {
-    if (failed_at(*job) < first) continue;
+    if (failed_at(*job) < first || id.find(offline_owner_mark(job->owner)) != std::string::npos)
+      continue;
     if (failed_at(*job) > last || left-- == 0) break;
     auto& pages = pages_by_owner[job->owner];
     if (pages.empty() || pages.back().size() == limits::kChangedJobs) pages.emplace_back();

@@ -14,6 +14,7 @@ import headrace
 import pytest
 from consoles import PATIENCE, Server
 from credentials import environment, keygen
+from job_support import give_up
 from processes import Daemon, Program, reserved_endpoint
 from waiting import first_that, wait_for
 
@@ -88,6 +89,31 @@ def test_a_change_leaves_out_failures_before_the_first(
     for changed in [1, 0]:
         assert server.post("failures/remove", tag="first", **confirmed)["count"] == changed
     assert [job["id"] for job in server.get("jobs", tag="first")["jobs"]] == [older]
+
+
+def test_a_change_leaves_out_a_store_that_was_offline_at_the_listing(tmp_path: Path) -> None:
+    def store(name: str, *join: str) -> headrace.Node:
+        node = headrace.Node(name=name, data=tmp_path / name, join=list(join))
+        node.consume("fail." + name, give_up)
+        return node
+
+    def fail_at(node: headrace.Node) -> str:
+        job = node.jobs.add("fail." + node.name)
+        wait_for(lambda: job.info().finished, PATIENCE)
+        return str(job.id)
+
+    with store("near") as near, Server(near) as server:
+        fail_at(near)
+        with store("far", near.endpoint) as far:
+            unseen = fail_at(far)
+            server.wait("failures", lambda answer: answer["count"] == 2)
+        fail_at(near)
+        (group,) = server.wait("failures", lambda answer: answer["away"])["by_error"]
+        confirmed = {name: group[name] for name in ("group", "count", "first", "last")}
+        with store("far", near.endpoint):
+            server.wait("failures", lambda answer: answer["count"] == 3)
+            assert server.post("failures/remove", **confirmed)["count"] == 2
+            assert [job["id"] for job in server.get("jobs")["jobs"]] == [unseen]
 
 
 @pytest.mark.slow
