@@ -2,10 +2,11 @@
 
 import os
 import signal
+from pathlib import Path
 
 import headrace
 import pytest
-from processes import PROGRAM, Daemon, Process, children_of
+from processes import ANY_PORT, PROGRAM, Daemon, Process, children_of
 from waiting import wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
@@ -60,3 +61,17 @@ def test_the_console_takes_a_mounted_secret(store, tmp_path, mode, group, mount,
             assert process.line().startswith("http://")
         else:
             assert process.wait() == 1
+
+
+@pytest.mark.parametrize("file_system", ["overlay", "volume"])
+def test_a_store_without_a_volume_warns(tmp_path: Path, file_system: str) -> None:
+    script = """
+        mount -t tmpfs none "$0"; cd "$0"; mkdir lower upper work overlay volume
+        mount -t overlay none -o lowerdir=lower,upperdir=upper,workdir=work overlay
+        exec "$@"
+    """
+    daemon = PROGRAM, "node", "--data", f"{file_system}/store", "--listen", ANY_PORT
+    container = "unshare", "--mount", "--pid", "--fork", "sh", "-ec", script, tmp_path
+    with Process([*container, *daemon]) as process:
+        process.wait_for_log("store.created")
+        assert ("store.not_on_volume" in process.log()) == (file_system == "overlay")
