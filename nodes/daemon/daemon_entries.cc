@@ -79,10 +79,8 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<K
   // Without a node, the action only checks its settings, so a refused entry creates no file.
   const auto valid = check_on_options(entry.text.topic, options);
   const auto node = node_ != nullptr && valid ? std::optional(std::ref(*node_)) : std::nullopt;
-  auto action = (*kind)->make(
-      left, {node, std::move(*topic), options, trusted, options_.logs, options_.sendmail,
-             [note](LogCode code, const std::string& text) { note(code, "prints: " + text); },
-             other_user});
+  auto action = (*kind)->make(left, {node, std::move(*topic), options, trusted, options_.logs,
+                                     options_.sendmail, note, other_user});
   if (!action) return fail(action.error());
   // The entries of the file have no number. Their secrets are checked when the file is read.
   if (entry.number != 0) log_exposed_secrets(find_exposed_secrets(settings), options_.note);

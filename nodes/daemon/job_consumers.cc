@@ -96,6 +96,17 @@ Millis grace_of(const RunningJob& job, const std::stop_token& shutdown) {
   return may_wait ? ordered : std::min(ordered, kCommandGrace);
 }
 
+// A shell would silently expand such a variable to nothing.
+void log_omitted_variables(const ChildProcess& child, RunningJob& job) {
+  if (std::ranges::count(child.environment, "HEADRACE_OMITTED=0") > 0) return;
+  for (const auto& variable :
+       omitted_variables_in(child.arguments, child.environment, job.params())) {
+    job.log("headrace: " + variable +
+            " is not set, because the value is too large or has a zero byte; read the file "
+            "$HEADRACE_PARAMS_FILE instead");
+  }
+}
+
 JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCodes& retry_on,
                        const NodeId& node, const NodeAccess& access,
                        const std::stop_token& shutdown, RunningJob& job) {
@@ -109,6 +120,7 @@ JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCode
   child.environment.push_back("HEADRACE_PARAMS_FILE=" + whole->path());
   child.environment.push_back("HEADRACE_ATTEMPT=" + std::to_string(job.attempt()));
   child.environment.push_back("HEADRACE_KEY=" + std::string(job.key()));
+  log_omitted_variables(child, job);
   child.errors = [&log](BytesView bytes) { log.take(bytes); };
   child.stopping = [&job] { return job.stopping(); };
   child.grace = [&] { return grace_of(job, shutdown); };
@@ -205,9 +217,12 @@ Result<ConsumerPlan> plan_consumer(const Declared& declared, const DaemonOptions
   plan.options.pause_when_failing = settings.flag("pause", true);
   const auto good = TopicPattern::parse(declared.topic).and_then([&](const TopicPattern& topics) {
     if (declared.action == "exec") return plan_command(settings, plan);
+    const auto note = [say = options.note, topic = declared.topic](LogCode code,
+                                                                   const std::string& text) {
+      say(code, "the consumer of " + topic + " " + text);
+    };
     return plan_actions(declared.action, settings,
-                        {node, topics, {}, true, options.logs, options.sendmail, options.note},
-                        plan);
+                        {node, topics, {}, true, options.logs, options.sendmail, note}, plan);
   });
   if (!good) return fail(at_line_of(declared, good.error()));
   return plan;

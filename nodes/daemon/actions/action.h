@@ -51,7 +51,7 @@ struct ActionPlace {
   bool trusted = false;                            // the operator allows it commands and any file
   std::filesystem::path logs;                      // where files lie that others name
   std::string sendmail;                            // the program
-  Log output;                                      // one line for the daemon's log
+  Log output;                                      // logs a line after the action's name
   bool other_user = false;                         // the client belongs to another local user
 
   // For a place that is not trusted: the end of a refusal, which says what to do instead.

@@ -35,6 +35,13 @@ bool is_inherited(std::string_view variable) {
          !variable.starts_with("TRACESTATE=");
 }
 
+bool mentions_variable(const std::string& text, const std::string& name) {
+  for (auto at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
+    if (!is_plain(text.substr(at + name.size(), 1))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 NodeAccess access_to(const Node& node) {
@@ -89,6 +96,20 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
   }
   all.push_back("HEADRACE_OMITTED=" + std::to_string(omitted));
   return all;
+}
+
+std::vector<std::string> omitted_variables_in(const std::vector<std::string>& arguments,
+                                              const std::vector<std::string>& environment,
+                                              const ParamSet& params) {
+  std::vector<std::string> names{"HEADRACE_PARAMS"};
+  for (const auto& param : params) names.push_back("HEADRACE_PARAM_" + as_variable(param.name));
+  std::erase_if(names, [&](const std::string& name) {
+    const auto mentions = [&](const std::string& word) { return mentions_variable(word, name); };
+    const auto sets = [&](const std::string& entry) { return entry.starts_with(name + '='); };
+    return !is_plain(name) || std::ranges::none_of(arguments, mentions) ||
+           std::ranges::any_of(environment, sets);
+  });
+  return names;
 }
 
 }  // namespace headrace::daemon

@@ -45,4 +45,9 @@ NodeAccess access_to(const Node& node);
 std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
                                              const char* const* inherited);
 
+// The variables for `params` that `arguments` mention, but that did not fit into `environment`.
+std::vector<std::string> omitted_variables_in(const std::vector<std::string>& arguments,
+                                              const std::vector<std::string>& environment,
+                                              const ParamSet& params);
+
 }  // namespace headrace::daemon

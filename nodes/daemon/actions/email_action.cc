@@ -9,12 +9,13 @@
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/ca_file.h"
 #include "nodes/daemon/actions/child_process.h"
-#include "nodes/daemon/host_port.h"
 #include "nodes/daemon/actions/mail_message.h"
+#include "nodes/daemon/actions/placeholder_check.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/actions/secret_setting.h"
 #include "nodes/daemon/actions/transfer.h"
 #include "nodes/daemon/actions/value_template.h"
+#include "nodes/daemon/host_port.h"
 
 namespace headrace::daemon {
 namespace {
@@ -41,11 +42,15 @@ std::string listed(const std::vector<Refusal>& refusals) {
 
 class EmailAction final : public Action {
  public:
-  explicit EmailAction(MailPlan plan) : plan_(std::move(plan)) {}
+  EmailAction(MailPlan plan, Log log) : plan_(std::move(plan)), placeholders_(std::move(log)) {}
 
   // Each recipient has a fate of its own: who has the mail gets it no more, who is refused for good
   // is not asked for again.
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
+    if (placeholders_.is_due()) {
+      placeholders_.look_at("subject", plan_.head.subject, event);
+      placeholders_.look_at("body", plan_.head.body.value_or(""), event);
+    }
     const auto message = message_for(event);
     if (!message) return fail(message.error());
     // The next attempt of a durable event goes only to the recipients that are left.
@@ -132,6 +137,7 @@ class EmailAction final : public Action {
   }
 
   const MailPlan plan_;
+  PlaceholderCheck placeholders_;
   Transfer transfer_;
   Unfinished unfinished_;
 };
@@ -217,7 +223,7 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
     return fail(Code::kUnreachable, "this machine has no " + plan.sendmail +
                                         ": name a mail server with smtp=HOST:PORT");
   }
-  return std::make_unique<EmailAction>(std::move(plan));
+  return std::make_unique<EmailAction>(std::move(plan), place.output);
 }
 
 }  // namespace headrace::daemon

@@ -55,11 +55,12 @@ class ExecAction final : public Action {
     while (!left.empty()) {
       const auto text = left.substr(0, left.find('\n'));
       left.remove_prefix(std::min(text.size() + 1, left.size()));
-      if (!text.empty()) output_(LogCode::info("daemon.command_output"), printable(text));
+      if (!text.empty())
+        output_(LogCode::info("daemon.command_output"), "prints: " + printable(text));
     }
     if (end.output_dropped > 0) {
       output_(LogCode::info("daemon.command_output"),
-              "... and " + std::to_string(end.output_dropped) + " bytes more");
+              "prints: ... and " + std::to_string(end.output_dropped) + " bytes more");
     }
   }
 

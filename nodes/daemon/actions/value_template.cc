@@ -151,6 +151,25 @@ Result<std::string> fill_in_url(std::string_view url, const ClientEvent& event) 
   });
 }
 
+std::vector<std::string_view> placeholders_in(std::string_view text) {
+  std::vector<std::string_view> names;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (const auto name = placeholder_at(text.substr(at)); !name.empty()) names.push_back(name);
+  }
+  return names;
+}
+
+std::vector<std::string> placeholders_of(const ClientEvent& event) {
+  std::vector<std::string> names{"$topic",   "$id",     "$time", "$node",
+                                 "$payload", "$params", "$event"};
+  for (const auto& param : event.params) names.push_back(param.name);
+  return names;
+}
+
+bool has_value(const ClientEvent& event, std::string_view placeholder) {
+  return placeholder_value(event, placeholder).has_value();
+}
+
 // The trial takes "null" for each placeholder outside of a string. Inside, it keeps the braces,
 // which can complete no escape sequence.
 bool is_json_template(std::string_view text) {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "headrace/error.h"
 #include "headrace/event_queue.h"
@@ -34,6 +35,12 @@ Result<std::string> fill_in(std::string_view text, const ClientEvent& event, Esc
 
 // Fills in the path and the query. An event can never choose the scheme, the user or the host.
 Result<std::string> fill_in_url(std::string_view url, const ClientEvent& event);
+
+// The names of the placeholders in `text`. They point into `text`.
+std::vector<std::string_view> placeholders_in(std::string_view text);
+// The names that have a value for this event, apart from headers and the members of maps.
+std::vector<std::string> placeholders_of(const ClientEvent& event);
+bool has_value(const ClientEvent& event, std::string_view placeholder);
 
 // Whether fill_in() with kJson gives valid JSON for every event.
 bool is_json_template(std::string_view text);

@@ -153,6 +153,18 @@ Result<std::string> WebhookRequest::body_for(const ClientEvent& event,
   return fill_in(*text, event, escaping);
 }
 
+void WebhookRequest::check_placeholders(const PlaceholderCheck& check,
+                                        const ClientEvent& event) const {
+  const auto url = url_.read().value_or("");
+  if (url_is_template_) {
+    check.look_at("url", url, event);
+  } else {
+    check.look_at_literal_url(url, event);
+  }
+  for (const auto& header : headers_) check.look_at("header", header, event);
+  check.look_at("body", body_.read().value_or(""), event);
+}
+
 Result<HttpPost> WebhookRequest::make(const ClientEvent& event, std::string& body) const {
   HttpPost post = fixed_;
   auto url = read_webhook_url(url_);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "nodes/daemon/actions/action.h"
+#include "nodes/daemon/actions/placeholder_check.h"
 #include "nodes/daemon/actions/secret_setting.h"
 #include "nodes/daemon/actions/transfer.h"
 
@@ -21,6 +22,7 @@ class WebhookRequest final {
   // The result's body points into `body`. kUnreachable: a file cannot be used now. kInvalid: a
   // value of the event cannot be filled in.
   Result<HttpPost> make(const ClientEvent& event, std::string& body) const;
+  void check_placeholders(const PlaceholderCheck& check, const ClientEvent& event) const;
 
  private:
   Result<void> take_headers(KeyValues& settings, const ActionPlace& place);

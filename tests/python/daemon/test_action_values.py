@@ -56,6 +56,23 @@ def test_values_stay_text_in_a_url_a_header_and_a_json_body(daemon: Daemon) -> N
     assert body == {"text": f"Water in {ODD}!", "room": ODD, "n": 7, "none": None}
 
 
+def test_a_misspelt_placeholder_is_logged_once(tmp_path: pathlib.Path) -> None:
+    with Daemon("--data", tmp_path) as node, WebServer() as web, SmtpServer() as smtp:
+        url = f"url={web.url}/"
+        register(node, "leak", "webhook", url, 'body="{rooom}"')
+        register(node, "leak", "webhook", url + "{room}")
+        register(node, "leak", "webhook", url, 'body={"query": "{viewer}", "room": {room}}')
+        mail = f"smtp={smtp.address}", FROM, "to=you@example.org", "subject={topic}"
+        register(node, "leak", "email", *mail)
+        for _ in range(2):
+            publish(node, "leak", "-p", "room=hall")
+        wait_for(lambda: len(web.requests) == 6 and len(smtp.mails) == 2)
+    log = node.log()
+    assert log.count("daemon.placeholder_unfilled") == 3, log
+    for advice in ("did you mean {room}?", "url-template=true", "did you mean {$topic}?"):
+        assert advice in log
+
+
 def test_the_content_type_decides_how_a_body_is_escaped(daemon: Daemon) -> None:
     form = "application/x-www-form-urlencoded"
     request = request_for(daemon, "/", f"header=content-type: {form}", "body=room={room}&a=b")
