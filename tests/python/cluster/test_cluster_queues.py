@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from commands import ask, at, complaint, say
+from commands import ask, at, complaint, reply_at_terminal, say
 from expectations import times_out
 from job_support import DEADLINE, Gate, add, ending, give_up, ids, joined, results, settle, states
 from travel_site import agree, consume, holds, misses
@@ -561,6 +561,16 @@ def test_force_against_a_home_that_is_there_loses_and_repeats_nothing(owners):
     consume(c).expect(jobs)
 
 
+def test_a_needless_force_asks_at_a_terminal_and_warns_a_script(owners):
+    a = owners.all[0]
+    queue = owners.queue()
+    words = "queue move work b --force"
+    assert "the home a is online" in reply_at_terminal("n", *words.split(), *at(a), code=1)
+    assert queue.info().home == "a"
+    assert "a move without --force" in say(a, words).stderr
+    assert ask(owners.all[1], "queue show work")["home"] == "b"
+
+
 # --- What can't be, and the shell.
 
 
@@ -624,5 +634,5 @@ def test_a_queue_is_set_moved_and_shown_from_a_shell(owners):
     b.close()
     misses(a, "b")
     assert "force" in say(a, "queue move work a", code=1).stderr
-    say(a, "queue move work a --force")
+    assert "warning" not in say(a, "queue move work a --force").stderr
     assert ask(a, "queue show work")["home"] == "a"

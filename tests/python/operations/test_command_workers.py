@@ -183,3 +183,31 @@ def test_a_worker_waits_for_its_daemon(tmp_path):
         waiting.stderr.line_with("does not answer yet")
         with Daemon("--data", str(tmp_path / "data"), listen=endpoint) as daemon:
             assert "SUCCEEDED" in say(daemon, "job add work.a --wait 25").stdout
+
+
+@pytest.mark.parametrize(
+    ("command", "warns"),
+    [
+        (["echo", "-n", "$HEADRACE_PARAM_frame"], True),
+        (["echo", "frame-${HEADRACE_PARAM_frame}.exr"], True),
+        (["env", "sh", "-ec", "$HEADRACE_PARAM_program"], False),
+        (["echo", "host", "render $HEADRACE_PARAM_frame"], False),
+    ],
+)
+def test_a_variable_without_a_shell_is_named(
+    node: headrace.Node, command: list[str], warns: bool
+) -> None:
+    with Program("job", "run", "work", *at(node), "--", *command) as program:
+        program.wait_for_log("runs the jobs at")
+        assert ("without a shell" in program.log()) == warns
+
+
+def test_the_log_names_a_used_variable_that_is_too_large(node: headrace.Node) -> None:
+    large = "x" * 200_000
+    with worker(node, 'printf %s "$HEADRACE_PARAM_text$HEADRACE_PARAM_n"'):
+        used = node.jobs.add("work.a", {"text": large, "n": 1})
+        unused = node.jobs.add("work.a", {"tex": large, "n": 2})
+        assert results([used, unused]) == ["1", "2"]
+    (line,) = used.info().log
+    assert "HEADRACE_PARAM_text is not set" in line
+    assert not unused.info().log

@@ -6,8 +6,9 @@ import sys
 
 import headrace
 import pytest
+from commands import reply_at_terminal
 from processes import DEADLINE, Process
-from sandbox import LOOPBACK, lan, machine, needs_root  # noqa: F401
+from sandbox import LOOPBACK, Machine, lan, machine, needs_root  # noqa: F401
 from waiting import wait_for
 
 
@@ -216,6 +217,19 @@ def test_retire_needs_only_the_data_directory(farm, running):
     assert farm.birch.wait() == 0
 
 
+def test_retire_asks_at_a_terminal(farm: Farm) -> None:
+    command = "node", "--retire", "--data", farm.host.home() / "birch"
+    assert "permanently" in reply_at_terminal("", *command, code=1)
+    assert farm.birch.running
+    assert "and retired" in reply_at_terminal("y", *command, code=0)
+
+
+def test_a_retirement_names_the_drain_that_outlasts_it(farm: Farm) -> None:
+    farm.run("host", "drain", "birch")
+    wait_for(lambda: farm.members()["birch"].draining)
+    assert "host resume birch" in farm.run("host", "retire", "birch", "-y").stderr
+
+
 def test_retire_with_the_copy_of_a_directory_leaves_the_running_daemon_alone(farm):
     home = farm.host.home()
     farm.run("store", "backup", "copy", "--data", "birch")
@@ -251,3 +265,13 @@ def test_a_mistyped_store_setting_is_refused(node):
     for name, value in (("alone", False), (node.id, "false"), (node.id[::-1], False)):
         with pytest.raises(ValueError, match="headrace host forget"):
             node.settings[f"$store.{name}"] = value
+
+
+@needs_root
+def test_a_daemon_on_the_network_names_a_taken_port(lan: list[Machine]) -> None:  # noqa: F811
+    options = "--insecure", "--no-beacon", "--listen"
+    first = lan[0].daemon("first", *options, "tcp://10.93.0.1:7431")
+    second = lan[0].daemon("second", *options, "tcp://10.93.0.1:7430")
+    second.wait_for_log("needs the ports 7430 to 7431")
+    first.stop()
+    assert "daemon.next_port_taken" not in first.log()

@@ -8,7 +8,7 @@ import socket
 from pathlib import Path
 
 import pytest
-from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
+from sandbox import LOOPBACK, Machine, machine, needs_root  # noqa: F401
 from waiting import wait_for
 
 FIRST = """
@@ -208,6 +208,17 @@ def check(host, text, *options, code):
     (host.home() / "node.toml").write_text(text)
     listen = () if "listen" in text else LOOPBACK
     return host.run("node", "--check", "--config", "node.toml", *listen, *options, code=code)
+
+
+def test_options_that_are_probably_mistakes_are_named(machine: Machine) -> None:
+    secure = "--credential", machine.keygen("hall")
+    users = 'allow-user = ["nobody"]\n'
+    assert check(machine, users + "moved = false", "--moved", code=0).stderr == ""
+    warnings = check(machine, users + "moved = true", *secure, code=0).stderr
+    assert "allow-user has no effect" in warnings and "moved = true" in warnings
+    daemon = machine.daemon("hall", "--config", "node.toml", *LOOPBACK, *secure)
+    daemon.wait_for_log("daemon.allow_user_ignored")
+    daemon.wait_for_log("daemon.moved_in_file")
 
 
 def test_a_check_creates_nothing(machine):

@@ -1,9 +1,11 @@
 """Hosts find damage in their replicas by themselves, and the set keeps its quorum meanwhile."""
 
 import os
+from pathlib import Path
 
 import headrace
 import pytest
+from commands import reply_at_terminal
 from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
@@ -60,6 +62,49 @@ def test_a_damaged_backup_keeps_its_vote_until_the_set_can_rebuild_it(cluster): 
     cluster.wait_healthy()
     cluster.run("replicas", "promote", "main", "c")
     assert payloads(cluster["c"], jobs) == {PAYLOAD}
+    cluster["b"].stop()
+    assert "intact" not in cluster.run("replicas", "remove", "main", "b").stderr
+
+
+@pytest.mark.ci
+def test_removing_the_last_intact_replica_asks_at_a_terminal(cluster: Cluster) -> None:  # noqa: F811
+    cluster.create()
+    add_jobs(cluster)
+    for name in "bc":
+        restart(cluster, cluster[name])
+    for name in "bca":
+        cluster[name].stop()
+    for name in "bc":
+        rot_payloads(cluster[name])
+        cluster[name].start()
+    cluster.wait(
+        lambda info: info["primary"] and all("damaged" in trouble_of(info, one) for one in "bc")
+    )
+    command = "replicas", "remove", "main", "a", "--node", cluster["b"].endpoint
+    assert "last intact replica" in reply_at_terminal(
+        "n", *command, code=1, env=cluster.environment
+    )
+    assert len(cluster.info()["hosts"]) == 3
+    assert "last intact replica" in cluster.run(*command).stderr
+    assert len(cluster.info()["hosts"]) == 2
+
+
+@pytest.mark.ci
+def test_a_recovery_from_an_outdated_replica_asks_at_a_terminal(tmp_path: Path) -> None:
+    with Cluster(tmp_path) as site:
+        site.start("a", "b", "c", "d")
+        site.create()
+        site["d"].stop()
+        add_jobs(site)
+        for name in "abc":
+            site[name].kill()
+        for name in "cd":
+            site[name].start()
+        site.wait(lambda info: [one["state"] for one in info["hosts"]][2:] == ["electing"] * 2)
+        command = "replicas", "recover", "main", "--force", "--node", site["c"].endpoint
+        screen = reply_at_terminal("n", *command, "d", code=1, env=site.environment)
+        assert "c has a better replica than d" in screen
+        assert "has a better replica" not in site.run(*command, "c").stderr
 
 
 @pytest.mark.ci

@@ -4,6 +4,7 @@ import json
 import re
 
 import pytest
+from commands import reply_at_terminal
 from credentials import config_folder
 from key_support import Invitation, inside, listed, revoke_offline
 from processes import closed_port, run
@@ -47,7 +48,9 @@ def test_a_name_revokes_all_of_its_keys(homes):
         first, second, "--role", "worker", "--topic", "mail", typed=("--replace", "--json")
     )
     assert json.loads(joined.stdout)["replaced_key"] == listed(first)[1]["key"]
-    revoke_offline(first, "lathe")
+    reply_at_terminal("n", "revoke", "lathe", code=1, **inside(first))
+    assert keys_of(first) == [("worker", ["shop"], False), ("worker", ["mail"], False)]
+    assert "names 2 valid credentials" in revoke_offline(first, "lathe").stderr
     assert keys_of(first) == [("worker", ["shop"], True), ("worker", ["mail"], True)]
 
 

@@ -8,7 +8,9 @@ from pathlib import Path
 
 import headrace
 import pytest
+from commands import reply_at_terminal
 from durable_site import Site
+from processes import Daemon, run
 from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from travel_site import agree, holds
 from waiting import wait_for
@@ -49,6 +51,28 @@ def test_a_backup_finds_the_data_directory_by_the_file_or_by_the_daemon(host):
     assert (
         "in use" in host.run("store", "restore", "by-node", "--data", "hall", "-y", code=1).stderr
     )
+
+
+def test_a_start_on_a_backup_asks_at_a_terminal_and_warns_a_script_once(tmp_path: Path) -> None:
+    data, backup, moved = tmp_path / "data", tmp_path / "backup", tmp_path / "moved"
+    headrace.Node(data=data).close()
+    for target in (backup, moved):
+        run("store", "backup", target, "--data", data)
+    before = contents(backup)
+    for command in (["node", *LOOPBACK], ["worker", "shop:app"]):
+        screen = reply_at_terminal("n", *command, "--data", backup, code=1)
+        assert f"job list --data {backup}" in screen
+    assert contents(backup) == before
+
+    def warns(directory: Path, *options: str) -> bool:
+        with Daemon("--data", directory, *options) as daemon:
+            pass
+        return "store.started_on_backup" in daemon.log()
+
+    run("store", "restore", backup, "--data", tmp_path / "restored")
+    assert not warns(tmp_path / "restored")
+    assert not warns(moved, "--moved")
+    assert [warns(backup), warns(backup)] == [True, False]
 
 
 def test_the_jobs_of_a_backup_are_listed_as_a_node_lists_them(host):

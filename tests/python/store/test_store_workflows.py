@@ -59,3 +59,11 @@ def test_a_workflow_goes_on_in_a_restored_copy(original, tmp_path, command):
         node.consume("*", lambda job: ran.append(job.topic))
         node.jobs.handle(root).result(DEADLINE)
     assert ran == ["late", "merge"]
+
+
+def test_a_restore_warns_of_a_lost_parent(tmp_path):
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    with headrace.Node(data=data) as node:
+        store("backup", backup, "--data", data)
+        add_workflow(node, {"topic": "merge"}, part("render"))
+    assert "include 1 parent" in run("store", "restore", backup, "--data", data, "-y").stderr

@@ -61,6 +61,15 @@ def in_terminal(*arguments: str, columns: int) -> list[str]:
     return terminal.stdout.text().splitlines()
 
 
+def reply_at_terminal(reply: str, *arguments: object, code: int, **options: Any) -> str:
+    """Runs a command in a terminal, and replies to its question. Returns what the screen shows."""
+    with Terminal([PROGRAM, *arguments], **options) as terminal:
+        terminal.stdout.wait_for_match(r"\? \[y/N\]")
+        terminal.type(reply + "\n")
+        assert terminal.wait() == code, terminal.report()
+    return str(terminal.stdout.text())
+
+
 @contextmanager
 def watch_terminal(node, words):
     """Runs a command in a terminal of 80 columns. Yields a function that awaits some output."""

@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "nodes/threads/poll.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/reach.h"
@@ -186,6 +187,10 @@ int run_host_retire(const Arguments& arguments) {
   if (const auto workers = workers_of(*members, member->name); !workers.empty()) {
     print_warning(cell(member->name) + " still has " + count_of(workers.size(), "worker") +
                   "; stop the workers before you switch the machine off");
+  }
+  if (member->draining) {
+    print_hint("a new host with this name gets no jobs until you run `headrace host resume " +
+               cell(shell_word(member->name)) + "`");
   }
   return kDone;
 }

@@ -5,6 +5,7 @@
 #include <future>
 #include <iostream>
 
+#include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/settings/retirement_record.h"
 #include "nodes/client/connection.h"
@@ -14,6 +15,7 @@
 #include "tools/cli/cluster/host_control.h"
 #include "tools/cli/cluster/replica_json.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/reach.h"
@@ -264,28 +266,52 @@ int run_replicas_add(const Arguments& arguments) {
   });
 }
 
+// The set itself refuses this for a host that is online. It cannot judge an offline host's replica.
+bool may_have_last_intact_replica(const Client& client, const std::string& name,
+                                  const std::string& host) {
+  const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+  if (!survey) return false;
+  const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
+  if (set == nullptr || !set->has_primary()) return false;
+  const auto leaving = control::find_set_host(set->info, host);
+  // An offline host has a trouble if it is known to have lost its data directory.
+  if (!leaving || leaving->state != "offline" || !leaving->trouble.empty()) return false;
+  return std::ranges::none_of(set->view.hosts, [&](const call::ReplicaView::Host& other) {
+    const call::ReplicaView* own = survey->view(other.id, set->info.id);
+    return own != nullptr && replica::is_intact(*own) && !other.damaged &&
+           (other.id == set->view.primary || !replica::has_found_damage(*own));
+  });
+}
+
 int run_replicas_remove(const Arguments& arguments) {
   Options options(
       "replicas remove", "NAME NODE [OPTION...]",
       "Remove the host NODE from the replica set NAME. NODE may be offline. The set keeps all its "
       "jobs, and NODE continues to use the set. The command refuses if the remaining hosts that "
       "are online would not be a majority. If NODE is online and intact, damaged hosts do not "
-      "count for that majority. Do not remove an intact host that is only briefly offline while "
-      "another host is damaged.");
+      "count for that majority. If NODE is offline and may have the last intact replica, the "
+      "command warns, and asks at a terminal.");
   options.positional("name");
   options.positional("host");
   options.add()("force",
                 "If the set has no primary, make the running host NODE leave without asking the "
                 "other hosts. NODE then no longer counts for a quorum or a recovery, so work that "
-                "only NODE has is lost to the set.");
+                "only NODE has is lost to the set.")("yes,y", "Do not ask for confirmation.");
   declare_replica_change(options, "30s");
   options.example("headrace replicas remove main birch");
   if (const auto code = options.parse(arguments)) return *code;
-  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
-    const auto set =
-        change.remove(options.text("name"), options.text("host"), options.has("force"));
+  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
+    const auto name = options.text("name");
+    const auto host = options.text("host");
+    if (may_have_last_intact_replica(client, name, host)) {
+      print_warning(cell(host) + " is offline, and may have the last intact replica of " +
+                    cell(name) + "; without that replica, the damaged jobs are lost; if " +
+                    cell(host) + " can return, start it instead");
+      if (const auto code = confirm_at_terminal(options, "remove " + cell(host))) return *code;
+    }
+    const auto set = change.remove(name, host, options.has("force"));
     if (set && !options.json())
-      std::cout << cell(options.text("host")) << " does not host " << cell(set->name) << " now\n";
+      std::cout << cell(host) << " does not host " << cell(set->name) << " now\n";
     return tell_replica_set(options, set);
   });
 }
@@ -304,6 +330,26 @@ int run_replicas_promote(const Arguments& arguments) {
   });
 }
 
+// Returns the name of a surviving host whose replica is better than that of `host`, or else "".
+std::string better_survivor_than(const Client& client, const std::string& name,
+                                 const std::string& host) {
+  const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+  if (!survey) return {};
+  const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
+  if (set == nullptr || set->has_primary()) return {};
+  const auto named = control::find_set_host(set->info, host);
+  const auto best = control::plan_recovery(*survey, *set, "");
+  if (!named || !best) return {};
+  const call::ReplicaView* own = survey->view(named->id, set->info.id);
+  const call::ReplicaView* other = survey->view(best->host.id, set->info.id);
+  if (own == nullptr || other == nullptr || own == other || own->generation != other->generation ||
+      replica::is_opening(*own))
+    return {};
+  const bool is_as_good =
+      replica::is_intact(*own) && replica::most_recent_log({own, other}).value_or(own) == own;
+  return is_as_good ? "" : best->host.name;
+}
+
 int run_replicas_recover(const Arguments& arguments) {
   Options options(
       "replicas recover", "NAME [NODE] --force [OPTION...]",
@@ -315,7 +361,8 @@ int run_replicas_recover(const Arguments& arguments) {
       "Afterwards, add hosts with \"headrace replicas add\".");
   options.positional("name");
   options.rest("host");
-  options.add()("force", "Accept that recent work may be lost. Required.");
+  options.add()("force", "Accept that recent work may be lost. Required.")(
+      "yes,y", "Do not ask at a terminal if another survivor has a better replica than NODE.");
   declare_replica_change(options, "10m");
   options.example("headrace replicas recover main --force");
   if (const auto code = options.parse(arguments)) return *code;
@@ -326,9 +373,18 @@ int run_replicas_recover(const Arguments& arguments) {
         "a recovery loses the work that only the missing hosts have; if those hosts are lost for "
         "good, pass --force");
   }
-  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
-    return tell_replica_set(
-        options, change.recover(options.text("name"), hosts.empty() ? "" : hosts.front()));
+  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
+    const auto name = options.text("name");
+    const auto host = hosts.empty() ? "" : hosts.front();
+    if (const auto better = host.empty() ? "" : better_survivor_than(client, name, host);
+        !better.empty()) {
+      print_warning(
+          cell(better) + " has a better replica than " + cell(host) +
+          ", so this recovery can lose more work; leave out NODE to use the best replica");
+      if (const auto code = confirm_at_terminal(options, "recover from " + cell(host)))
+        return *code;
+    }
+    return tell_replica_set(options, change.recover(name, host));
   });
 }
 

@@ -1,11 +1,12 @@
 // `headrace node`: a daemon.
 #include "tools/cli/commands.h"
-#include "tools/cli/log_options.h"
 #include "tools/cli/daemon/node_check.h"
 #include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/daemon/node_options.h"
 #include "tools/cli/daemon/node_plan.h"
 #include "tools/cli/daemon/node_run.h"
+#include "tools/cli/log_options.h"
+#include "tools/cli/store/unused_backup.h"
 #include "transport/system/file_limit.h"
 
 namespace headrace::cli {
@@ -26,6 +27,10 @@ int run_node(const Arguments& arguments) {
   if (const auto set = writer.apply(options); !set) return options.wrong(set.error().message);
   writer.set_node(plan->node.name);
   plan->log = writer.sink();
+  if (!plan->node.moved) {
+    if (const auto code = confirm_start_on_backup(plan->data, writer.log(), !options.has("yes")))
+      return *code;
+  }
   transport::raise_file_limit();  // for its peers and clients
   if (options.has("retire")) return retire(std::move(*plan), options);
   return run_daemon(arguments, options, std::move(*plan), writer);

@@ -9,6 +9,7 @@
 #include "core/wire/protocol_level.h"
 #include "nodes/threads/poll.h"
 #include "tools/cli/cluster/host_control.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/daemon/last_start.h"
 #include "tools/cli/json.h"
 
@@ -108,6 +109,8 @@ int retire(NodePlan plan, const Options& options) {
   if (std::error_code unknown; !std::filesystem::exists(plan.data / "db", unknown)) {
     return failure({Code::kNotFound, "there is no node to retire in " + plan.data.string()});
   }
+  const auto deed = "retire the node in " + printable(plan.data.native()) + " permanently";
+  if (const auto code = confirm_at_terminal(options, deed)) return *code;
   const auto last = read_last_start(plan.data);
   if (last) follow_last_start(plan, options, *last);
   if (const auto unused = DirectoryHold::share(plan.data).map([](const auto&) {});

@@ -36,6 +36,7 @@ void declare_node(Options& options) {
   add("check",
       "Validate the options and the file, and start nothing. If the daemon is running, "
       "also print what a reload would change.");
+  add("yes,y", "Do not ask at a terminal before --retire, or before a start on a backup.");
   add("name", text_value("NAME"),
       "Display name. Default: the last name, or else two words from the node's ID.");
 
@@ -108,7 +109,8 @@ void declare_node(Options& options) {
 Result<void> set_from_file(Options& options, const daemon::FileOption& option) {
   const auto& name = option.name;
   const bool of_the_line = name == "config" || name == "json" || name == "help" ||
-                           name == "version" || name == "retire" || name == "check";
+                           name == "version" || name == "retire" || name == "check" ||
+                           name == "yes";
   const auto set = of_the_line ? fail(Code::kInvalid, "unknown key " + shown(name))
                                : options.set_unless_given(name, option.values, option.flag);
   if (!set) return fail(set.error().code, option.where + set.error().message);

@@ -1,5 +1,6 @@
 #include "tools/cli/daemon/node_plan.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "nodes/daemon/actions/retry.h"
@@ -18,6 +19,29 @@
 namespace headrace::cli {
 
 namespace {
+
+std::vector<Note> doubtful_options_of(const NodeOptions& node, const daemon::NodeFile& file,
+                                      bool is_secure) {
+  std::vector<Note> notes;
+  // The Debian package's file lists the users of its units, whether or not the machine is paired.
+  const auto is_of_unit = [](const std::string& user) { return user.starts_with("headrace-"); };
+  if (is_secure && !std::ranges::all_of(node.allow_users, is_of_unit)) {
+    notes.push_back({LogCode::warning("daemon.allow_user_ignored"),
+                     "allow-user has no effect, because a secure daemon admits only programs with "
+                     "a credential; issue one for each user with `headrace keygen`, and remove "
+                     "the option"});
+  }
+  const auto skips_hold = [](const daemon::FileOption& option) {
+    return option.name == "moved" && std::ranges::count(option.values, "true") > 0;
+  };
+  if (std::ranges::any_of(file.options, skips_hold)) {
+    notes.push_back(
+        {LogCode::warning("daemon.moved_in_file"),
+         "the file has moved = true, so any later copy of the data directory would "
+         "disable this node without a check; remove the key once the node has started"});
+  }
+  return notes;
+}
 
 Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
   NodePlan plan{.file = file, .any_port = !options.has("listen")};
@@ -41,6 +65,8 @@ Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
   plan.data = checked->options.data;
   plan.listen = checked->listen;
   for (const auto& note : checked->protection.warnings) plan.warnings.push_back(note.text);
+  plan.doubtful_options = doubtful_options_of(
+      plan.node, file, trust::listens_securely(checked->protection.security.mode));
   plan.daemon = {.logs = plan.data / "log",
                  .sendmail = options.text("sendmail"),
                  .allow_exec = options.has("allow-exec"),

@@ -24,6 +24,7 @@ struct NodePlan {
   daemon::DaemonOptions daemon{};       // Its log discards all messages.
   std::vector<std::string> warnings{};  // What the node logs about its security when it starts.
   std::vector<std::string> exposed_secrets{};  // Warnings of files that other users can read.
+  std::vector<Note> doubtful_options{};        // Warnings of options that are probably mistakes.
   std::filesystem::path data{};                // The data directory, with `~` expanded.
   Millis drain{};
   daemon::Relays relays{};                     // Not started.

@@ -3,6 +3,7 @@
 #include "nodes/client/default_node.h"
 #include "nodes/daemon/service_manager.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <future>
 #include <iostream>
@@ -32,6 +33,24 @@ namespace {
 
 constexpr Millis kStopWithin{1000};  // For actions that are stopped after the drain.
 constexpr Millis kLook{1000};        // Between retries of inactive registrations.
+
+// A firewall that admits only the usual ports would block a port that the node has chosen instead.
+void warn_of_moved_ports(const NodePlan& plan, const Node& node, const Log& log) {
+  if (plan.listen.is_loopback() || plan.listen.port == 0) return;
+  const auto members = node.members();
+  const auto own = std::ranges::find(members, node.id(), &Member::id);
+  if (own == members.end()) return;
+  const auto first = transport::Endpoint::parse(node.endpoint());
+  const auto last = transport::Endpoint::parse(own->data_endpoint);
+  if (!first || !last || first->port != plan.listen.port) return;
+  const int usual = first->port + (trust::listens_securely(runtime::security_mode(node)) ? 2 : 1);
+  if (last->port == usual) return;
+  log(LogCode::warning("daemon.next_port_taken"),
+      "this daemon needs the ports " + std::to_string(first->port) + " to " +
+          std::to_string(usual) + ", but one is taken, so events and jobs use port " +
+          std::to_string(last->port) +
+          ", which a firewall may block; free the port, or choose other ports with --listen");
+}
 
 // Warns about a set-up that works, but probably not as the operator expects.
 void warn_at_start(const Options& options, const Node& node, const Log& log) {
@@ -138,6 +157,8 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   // This comes after `ready`, which scripts read as the first line, also with 2>&1.
   if (const auto store = runtime::opened_store(*node)) log(store->code, store->text);
   tell_default_node(*node, log);
+  warn_of_moved_ports(plan, *node, log);
+  for (const auto& note : plan.doubtful_options) log(note.code, note.text);
   Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
   const auto status = node->name() + " listens on " + node->endpoint();
   const auto reload = [&](bool preview) {

@@ -9,6 +9,7 @@
 #include "nodes/database/schema.h"
 #include "nodes/database/url.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/events/outbox_survey.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"

@@ -10,9 +10,10 @@
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/secrets.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
+#include "tools/cli/events/outbox_survey.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"
-#include "tools/cli/events/outbox_survey.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
 

@@ -5,6 +5,7 @@
 #include "core/base/timers/calls.h"
 #include "core/control/workflow_changes.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/job_report.h"
 #include "tools/cli/jobs/workflow_summary.h"

@@ -1,7 +1,5 @@
 #include "tools/cli/jobs/job_filter.h"
 
-#include <unistd.h>
-
 #include <array>
 #include <iostream>
 #include <sstream>
@@ -155,16 +153,6 @@ Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text) {
   if (jobs.empty()) return fail(Code::kNotFound, "no job's id begins or ends with " + shown(text));
   return fail(Code::kInvalid, "several ids begin or end with " + shown(text) + ", for example " +
                                   jobs[0].id.hex() + " and " + jobs[1].id.hex());
-}
-
-std::optional<int> confirm(const Options& options, const std::string& deed) {
-  if (::isatty(STDIN_FILENO) == 0)
-    return options.wrong("this would " + deed + "; pass --yes to confirm");
-  std::cerr << "headrace: " << deed << "? [y/N] ";
-  std::string answer;
-  std::getline(std::cin, answer);
-  return plain_name(answer) == "y" || plain_name(answer) == "yes" ? std::nullopt
-                                                                  : std::optional<int>(kFailure);
 }
 
 void tell_away(const std::vector<OwnerInfo>& away) {

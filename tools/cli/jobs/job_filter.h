@@ -24,10 +24,6 @@ Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text);
 // For all searches of one command. The default timeout is that of JobControl.
 control::FanOut job_fan_out(const Client& client, Millis timeout = Millis{30'000});
 
-// Asks on a terminal whether to do `deed`, and otherwise demands --yes. Returns nothing to
-// continue, or else the exit code.
-std::optional<int> confirm(const Options& options, const std::string& deed);
-
 // Lists the offline owner nodes on standard error.
 void tell_away(const std::vector<OwnerInfo>& away);
 // If `partial` is true, says that other owner nodes were not searched in full.

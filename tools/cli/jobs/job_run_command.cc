@@ -61,6 +61,19 @@ void declare_run(Options& options) {
       "\"$HEADRACE_PARAM_frame\" >&2'");
 }
 
+// An argument with spaces, or after an option such as -c or -ec, may be a script for an interpreter.
+void warn_of_unexpanded_variable(const Arguments& command) {
+  for (const std::string& word : command) {
+    if (word.starts_with('-') && !word.starts_with("--") && word.ends_with('c')) return;
+    const bool has_variable = word.find("$HEADRACE_") != std::string::npos ||
+                              word.find("${HEADRACE_") != std::string::npos;
+    if (!has_variable || word.find_first_of(" \t\n") != std::string::npos) continue;
+    return print_warning("the command gets " + shown(word) +
+                         " as written, because the worker starts it without a shell; to expand "
+                         "variables, use sh -c '...'");
+  }
+}
+
 WallTime run_clock() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
 // One write for each line, because several threads print.
@@ -259,6 +272,7 @@ int run_job_run(const Arguments& arguments) {
   auto command = options.all("command");
   auto program = daemon::find_program(command.front());
   if (!program) return ended(options, program.error());
+  warn_of_unexpanded_variable(command);
   command.front() = std::move(*program);
   daemon::JobConsumers consumers(*node, access_for_commands(*node, chosen, stores.seeds()));
   const auto handler = [run = consumers.command(std::move(command), *retry_on),

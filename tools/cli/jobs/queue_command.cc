@@ -7,6 +7,7 @@
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/events/selector_hints.h"
 #include "tools/cli/inputs.h"
 #include "tools/cli/jobs/job_filter.h"
@@ -256,6 +257,13 @@ int tell_cancelled(const Options& options, const Result<bool>& cancelled, const 
   return kDone;
 }
 
+// Returns the present home if all stores answer, so that nothing can hold up a normal move.
+std::string home_that_needs_no_force(Queues& queues, const std::string& name) {
+  const auto report = queues.show(name, Millis{3'000});
+  if (!report || !report->away.empty() || report->queues.empty()) return {};
+  return report->queues.front().home;
+}
+
 int run_queue_move(const Arguments& arguments) {
   Options options("queue move", "NAME (HOME | --cancel) [OPTION...]",
                   "Make the node HOME the home of a cluster queue, and wait until the queue's jobs "
@@ -263,7 +271,10 @@ int run_queue_move(const Arguments& arguments) {
   options.positional("name");
   options.rest("home");
   auto add = options.add();
-  add("force", "Move although the old home is offline. Its jobs wait there until it returns.");
+  add("force",
+      "Move although the old home is offline. Its jobs wait there until it returns, and then run "
+      "out of order. If all stores are online, the command warns, and asks at a terminal.");
+  add("yes,y", "Do not ask for confirmation.");
   add("cancel", "Undo the move that is in progress, and wait until the jobs are back.");
   add("timeout", text_value("DURATION"),
       "Stop waiting after this long, with exit code 3. The move continues.");
@@ -284,6 +295,14 @@ int run_queue_move(const Arguments& arguments) {
   auto queues = client->queues();
   const auto name = options.text("name");
   if (cancel) return tell_cancelled(options, queues.cancel_move(name, timeout), name);
+  if (const auto home = options.has("force") ? home_that_needs_no_force(queues, name) : "";
+      !home.empty() && home != homes.front()) {
+    print_warning("the home " + printable(home) +
+                  " is online, and a forced move can break the order, limits and deduplication of "
+                  "queue " +
+                  name + "; a move without --force keeps them");
+    if (const auto code = confirm_at_terminal(options, "force the move")) return *code;
+  }
   const auto moved = queues.move(name, homes.front(), options.has("force"), timeout);
   const int code = tell_done(options, moved, "moved", name);
   return !moved && moved.error().code == Code::kTimeout ? kNotInTime : code;

@@ -10,8 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "nodes/storage/data_directory.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/help_page.h"
+#include "tools/cli/store/unused_backup.h"
 #include "transport/system/programs.h"
 
 namespace headrace::cli {
@@ -67,12 +69,27 @@ HelpPage worker_manual_page() {
       .examples = {"headrace worker shop.tasks:app --processes 4"}};
 }
 
+// Empty without --data. The Python package parses all other options.
+std::filesystem::path data_of_worker(const Arguments& arguments) {
+  constexpr std::string_view kJoined = "--data=";
+  std::string data;
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    if (arguments[i].starts_with(kJoined)) data = arguments[i].substr(kJoined.size());
+    if (arguments[i] == "--data" && i + 1 < arguments.size()) data = arguments[i + 1];
+  }
+  return runtime::data_directory(data);
+}
+
 }  // namespace
 
 int run_worker(const Arguments& arguments) {
   if (is_collecting_help()) {
     show_help(worker_manual_page());
     return kDone;
+  }
+  if (const auto data = data_of_worker(arguments); !data.empty()) {
+    const auto warn = [](LogCode /*code*/, const std::string& text) { print_warning(text); };
+    if (const auto code = confirm_start_on_backup(data, warn, true)) return *code;
   }
   std::string tried;
   for (const auto& python : python_interpreters()) {

@@ -10,6 +10,7 @@
 #include "nodes/threads/poll.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/security/authority_options.h"
 #include "tools/cli/security/new_credential.h"
@@ -55,6 +56,24 @@ Result<void> check_is_not_own(const Options& options, const trust::Certificate& 
                   ", because this command uses that credential; run \"headrace keygen NEW\", "
                   "replace " +
                   place + " with NEW.cred, restart the programs that use it, and revoke again");
+}
+
+// After `pair --replace`, the name also stands for the credential that the machine now uses.
+// A folder or a name that cannot be used is left to record_revocation(), which reports it.
+std::optional<int> confirm_several_keys(const Options& options, const std::string& word) {
+  std::size_t valid = 0;
+  if (const auto folder = AuthorityFolder::open(authority_folder_of(options))) {
+    for (const IssuedCertificate& one : folder->issued()) {
+      if (one.certificate.name == word && one.authority == folder->public_key() &&
+          !folder->revocations().contains(one.certificate.key))
+        ++valid;
+    }
+  }
+  if (valid < 2) return {};
+  print_warning(shown(word) + " names " + std::to_string(valid) +
+                " valid credentials, including the newest; to revoke only one, give its key from "
+                "\"headrace keys --json\"");
+  return confirm_at_terminal(options, "revoke all of them");
 }
 
 Result<RecordedRevocation> record_revocation(const Options& options, const std::string& word) {
@@ -205,7 +224,8 @@ int run_revoke(const Arguments& arguments) {
                 "Instead of NAME: send all earlier revocations again, and check them. To repeat a "
                 "NAME would revoke a new credential of that name.")(
       "timeout", text_value("DURATION")->default_value("15s"),
-      "Wait this long for the running members to confirm.");
+      "Wait this long for the running members to confirm.")(
+      "yes,y", "Do not ask at a terminal before revoking several credentials with one name.");
   declare_authority(options, false);
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
@@ -218,6 +238,8 @@ int run_revoke(const Arguments& arguments) {
   const auto node = node_to_reach(options);
   if (const auto endpoint = client::endpoints_of({.endpoint = node}); !endpoint)
     return options.wrong(endpoint.error().message);
+  if (const auto code = words.empty() ? std::nullopt : confirm_several_keys(options, words.front()))
+    return *code;
   const auto recorded =
       words.empty() ? read_revocations(options) : record_revocation(options, words.front());
   if (!recorded) return failure(recorded.error());

@@ -18,6 +18,7 @@
 #include "tools/cli/store/store_restore.h"
 #include "tools/cli/store/store_salvage.h"
 #include "tools/cli/store/stored_jobs.h"
+#include "tools/cli/store/unused_backup.h"
 #include "transport/system/file_limit.h"
 
 namespace headrace::cli {
@@ -90,7 +91,7 @@ int run_store_backup(const Arguments& arguments) {
         freshness.fresh_at.reset();
         if (freshness.state == State::kFresh) freshness.state = State::kBehind;
       }
-      return check_fresh();
+      return check_fresh().and_then([&] { return mark_unused_backup(copy); });
     });
   });
   if (!made) return ended(options, made.error());

@@ -20,6 +20,7 @@
 #include "core/store/files.h"
 #include "nodes/replica/directory.h"
 #include "nodes/storage/data_directory.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/data_option.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"
@@ -35,6 +36,7 @@ struct LostJob {
   JobId id;
   std::string topic;
   WallTime added;
+  bool needs_parts = false;
 };
 
 // How the jobs of a backup differ from the jobs that they replace.
@@ -78,7 +80,10 @@ Result<RestoreEffects> compare_with_backup(const std::filesystem::path& backup,
   const auto listed = current->each([&](const job::Job& job) {
     if (is_terminal(job.state)) return;
     const auto found = saved.find(job.id);
-    if (found == saved.end()) effects.lost.push_back({job.id, std::string(job.topic), job.added});
+    if (found == saved.end()) {
+      const bool needs_parts = job.waits() && job.wait->mode != PartsMode::kTakeOver;
+      effects.lost.push_back({job.id, std::string(job.topic), job.added, needs_parts});
+    }
     effects.repeated -= found != saved.end() && std::exchange(found->second, false) ? 1U : 0U;
   });
   effects.compared = listed && current->sound();
@@ -271,6 +276,13 @@ int run_store_restore(const Arguments& arguments) {
   if (!replica) return failure(replica.error());
   if (!options.json())
     std::cout << describe_restore(*effects) << describe_restore(*replica) << std::flush;
+  if (const auto parents = std::ranges::count_if(effects->lost, &LostJob::needs_parts);
+      parents > 0) {
+    print_warning("the lost jobs include " +
+                  count_of(static_cast<std::uint64_t>(parents), "parent") +
+                  " with `parts`; add each such workflow again as a whole, because a parent alone "
+                  "would run without its parts");
+  }
   if (effects->replaces && !options.has("yes")) {
     if (const auto code = confirm(options, "replace the store in " + data->string())) return *code;
   }
