@@ -62,7 +62,7 @@ def _catch_up(
     if offline:
         _warn_of_missed_failures(
             f"these stores are offline: {', '.join(sorted(offline))}; when they are back, "
-            f"look for such jobs with `headrace job list --state failed --everywhere`"
+            f"look for such jobs with `headrace job list --failed --everywhere`"
         )
     tasks = sorted(known.union(map(_checksum, new)))
     node.settings[setting_name(_PREFIX, hook)] = {"topic": hook, "app": app_name, "tasks": tasks}
