@@ -259,6 +259,7 @@ def test_forget_shows_the_losses_and_refuses_a_live_host(farm):
     assert "queue move render anvil --force" in forgotten.stderr
     assert not farm.ask("queue", "list")["away"]
     assert not farm.members()["birch"].draining
+    assert "warning" not in farm.run("queue", "move", "render", "anvil", "--force").stderr
 
 
 def test_a_mistyped_store_setting_is_refused(node):

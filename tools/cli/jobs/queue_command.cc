@@ -257,11 +257,17 @@ int tell_cancelled(const Options& options, const Result<bool>& cancelled, const 
   return kDone;
 }
 
-// Returns the present home if all stores answer, so that nothing can hold up a normal move.
-std::string home_that_needs_no_force(Queues& queues, const std::string& name) {
-  const auto report = queues.show(name, Millis{3'000});
-  if (!report || !report->away.empty() || report->queues.empty()) return {};
-  return report->queues.front().home;
+// Returns the present home if it is online and all stores answer, so that a normal move would work.
+// A forgotten home is not among the offline stores, and a new node may have taken its name.
+std::string home_that_needs_no_force(Client& client, const std::string& name) {
+  const auto setting = client.get_setting("$home." + name);  // PlacementTable writes this record.
+  const auto* record = setting ? setting->value.get_if<ParamSet>() : nullptr;
+  if (record == nullptr || record->contains("next") || record->contains("waits")) return {};
+  const auto members = client.members().value_or(std::vector<Member>());
+  const auto home = find_member(members, record->get<std::string>("node").value_or(""));
+  if (!home || !is_live(*home)) return {};
+  const auto report = client.queues().show(name, Millis{3'000});
+  return report && report->away.empty() ? home->name : "";
 }
 
 int run_queue_move(const Arguments& arguments) {
@@ -290,12 +296,12 @@ int run_queue_move(const Arguments& arguments) {
   const auto duration = options.duration("timeout");
   if (!duration) return options.wrong(duration.error().message);
   const auto timeout = options.has("timeout") ? std::optional(*duration) : std::nullopt;
-  const auto client = reach(options);
+  auto client = reach(options);
   if (!client) return ended(options, client.error());
   auto queues = client->queues();
   const auto name = options.text("name");
   if (cancel) return tell_cancelled(options, queues.cancel_move(name, timeout), name);
-  if (const auto home = options.has("force") ? home_that_needs_no_force(queues, name) : "";
+  if (const auto home = options.has("force") ? home_that_needs_no_force(*client, name) : "";
       !home.empty() && home != homes.front()) {
     print_warning("the home " + printable(home) +
                   " is online, and a forced move can break the order, limits and deduplication of "
