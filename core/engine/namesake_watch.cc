@@ -67,7 +67,7 @@ void NamesakeWatch::end_turn() {
   for (const auto& [store, shared] : std::exchange(suspects_, {})) {
     if (store == node_.config.id || node_.is_live(store) || settings_.is_retired(store)) continue;
     if (parts_.namesakes.size() < kMostNamesakes)
-      parts_.namesakes.emplace(store, shared == "name" ? node_.config.name : name_of(store));
+      parts_.namesakes.emplace(store, shared == "name" ? node_.config.name : store.hex());
     if (std::exchange(has_warned_, true)) continue;
     turn_.note(
         LogCode::warning("store.namesake_offline"),

@@ -13,8 +13,7 @@ Result<Setting> to_setting(const wire::SettingRecord& record) {
 }
 
 // Any other name or value would be stored without writing a node off.
-Result<void> check_store_record(const call::ChangeSetting& call, const SharedSettings& settings,
-                                const Membership& members) {
+Result<void> check_store_record(const call::ChangeSetting& call, const StoreParts& store) {
   if (!call.name.starts_with(kStoreNames) || !call.value) return {};
   const auto refuse = [&](const std::string& why) {
     return fail(Code::kInvalid, "cannot set " + shown(call.name) + ": " + why +
@@ -25,8 +24,8 @@ Result<void> check_store_record(const call::ChangeSetting& call, const SharedSet
   if (!id || id->hex() != digits) {
     return refuse("the name must end with a node's ID, as 32 lower-case hex digits");
   }
-  const auto* member = members.find(*id);
-  if (settings.table().find(call.name) == nullptr &&
+  const auto* member = store.node.membership.find(*id);
+  if (store.settings.table().find(call.name) == nullptr && !store.namesakes.contains(*id) &&
       (member == nullptr || !member->about().has_store)) {
     return refuse("no store has this ID");
   }
@@ -98,7 +97,7 @@ void SettingService::review(bool can_send) {
 // --- Calls.
 
 void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call) {
-  if (auto good = check_store_record(call, settings_, node_.membership); !good) {
+  if (auto good = check_store_record(call, parts_); !good) {
     return router_.close_call(ticket, fail(good.error()));
   }
   const StoredSetting* before = settings_.table().find(call.name);

@@ -318,6 +318,7 @@ def task_that_always_fails(farm):
 
 def slots_that_hang_on_a_lock(farm):
     anvil, unlocked = farm.ready_daemon("anvil"), threading.Event()
+    time.sleep(5)  # The other cases start their processes now, and would slow the successes down.
     node = beside_a_healthy_task(farm, lambda job: job.params and unlocked.wait() and None)
     farm.callback(unlocked.set)
     for job in node.jobs.add_many([{"topic": "frame"}] * 100):
@@ -355,6 +356,7 @@ class Stall(NamedTuple):
     alert: str
     is_ready: bool = True
     is_logged_at_once: bool = False  # The others are logged after a minute.
+    named_within: int = NAMED_WITHIN
 
 
 STALLS = [
@@ -381,7 +383,8 @@ STALLS = [
         is_ready=False,
     ),
     Stall(task_that_always_fails, ("jobs.failing",), "TopicFailing"),
-    Stall(slots_that_hang_on_a_lock, ("queue.stalled",), "QueueStalled"),
+    # On a loaded machine, the longest success can take a second, which counts a hundred times.
+    Stall(slots_that_hang_on_a_lock, ("queue.stalled",), "QueueStalled", named_within=300),
     Stall(mistyped_registration, ("work.discarded",), "WorkDiscarded"),
     Stall(
         forgotten_host, ("host.forgotten",), "HostStalled", is_ready=False, is_logged_at_once=True
@@ -415,7 +418,7 @@ def check_alerts(farm, gauges, alert):
 
 def check_stall(farm, stall):
     daemon, cure = stall.cause(farm)
-    troubles = farm.expect(stall.troubles, NAMED_WITHIN)
+    troubles = farm.expect(stall.troubles, stall.named_within)
     assert (daemon.get("/readyz")[0] == 200) == stall.is_ready
     assert daemon.get("/healthz")[0] == 200
     # `status` also knows the age of a durable event, and the gauge follows within a second.

@@ -25,7 +25,11 @@ STORES = "Only a node with a data directory reports these metrics."
 SECTIONS = [
     ("Jobs on their owner node", "job|workflow", STORES),
     ("Jobs on their consumer node", "consumer", ""),
-    ("Stalls", "stalled", "Each gauge shows the node's longest current [stall](status.md#stalls)."),
+    (
+        "Stalls",
+        "stalled|failing|discarded",
+        "Each gauge shows the node's longest current [stall](status.md#stalls).",
+    ),
     ("Best-effort events", "event|shared_memory", ""),
     ("Durable events", "durable", STORES),
     ("Schedules and cluster settings", "schedule|settings", STORES),
