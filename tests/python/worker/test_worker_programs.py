@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 
+import headrace
 import pytest
 from processes import PROGRAM, Daemon, Process, is_running, run
 from waiting import wait_for
@@ -101,6 +102,20 @@ def test_a_kill_ends_the_work_of_an_async_task(site, work):
     site.started("doomed", 2)
     job.stop(kill_after=0)
     wait_for(lambda: not any(map(is_running, site.marks("doomed"))), DEADLINE)
+
+
+def test_a_stopped_async_task_holds_its_key_until_its_program_ends(site):
+    _, client = site.back_end(app="programs:app")
+    job = client.jobs.add("site.wait", {"work": "program"}, key="rig")
+    program = site.started("doomed")
+    following = client.jobs.add("site.leave", {"name": "spared"}, key="rig")
+    job.stop()
+    with pytest.raises(headrace.Timeout):
+        following.result(0.5)
+    os.kill(program, signal.SIGKILL)
+    following.result(DEADLINE)
+    site.started("spared", 2)
+    assert job.info().state == "STOPPED"
 
 
 def test_the_retry_of_an_async_task_follows_the_end_of_its_program(site):

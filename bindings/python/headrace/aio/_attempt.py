@@ -265,9 +265,13 @@ class Attempt:
             self._finish()
 
     async def outlast_work(self) -> None:
-        """Keeps the attempt open while its threads or programs run, so that the node kills them."""
+        """Keeps a cancelled attempt open while its threads or programs run.
+
+        The job thus keeps its slot and its ordering key, and the node can kill the work.
+        """
         runner, job, pause = self.runner, self.job, _FIRST_PAUSE
-        if job.stop_reason != "time_limit" and not runner.inbox.is_kill_ordered(self._ticket):
+        is_cancelled = job.stop_reason in _CANCELLING_REASONS
+        if not is_cancelled and not runner.inbox.is_kill_ordered(self._ticket):
             return
         while not runner.ended.done() and any(runs(job) for runs in work_checks):
             with suppress(asyncio.CancelledError):
