@@ -32,6 +32,12 @@ def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
                 ("{order}", "3", ["shop"]),
                 ("customer-d", "4", ["shop"]),
             ]
+            from django.db import connection, transaction
+            with transaction.atomic(), connection.cursor() as cursor:
+                row = task_options(deadline=60)(charge.using()).enqueue(9)
+                cursor.execute("SELECT options FROM headrace_outbox WHERE id = %s", [row.id])
+                assert '"deadline": "20' in cursor.fetchone()[0]
+                transaction.set_rollback(True)
             assert "has no argument order" in raises(headrace.Invalid, charge.enqueue)
             assert "for a copy" in raises(TypeError, task_options(backoff=1), charge.using())
             assert app.client.schedules["django.shop.controls.report"].run().info().key == (

@@ -53,8 +53,12 @@ def is_stored(name: str) -> Check:
 
 def is_an_hour_after_the_add(name: str) -> Check:
     def check(trial: Trial) -> None:
+        began = datetime.now(timezone.utc)
         job = trial.stored()
-        assert getattr(job, name) - job.added == HOUR
+        if trial.way in OUTBOX:  # The hour counts from the enqueue, which precedes the relay's add.
+            assert began - timedelta(milliseconds=1) <= getattr(job, name) - HOUR <= job.added
+        else:
+            assert getattr(job, name) - job.added == HOUR
 
     return check
 

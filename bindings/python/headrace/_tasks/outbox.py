@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from datetime import datetime, timezone
 from functools import partial
 from typing import Any
 
@@ -12,6 +13,7 @@ from .._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachabl
 from .._reports import WorkflowCounts
 from .._sql import steps
 from .._sql.connections import _is_async, run, run_async
+from .._sql.fixed_times import with_fixed_times
 from .._sql.row import Row, make_row
 from .._sql.workflow_row import make_workflow_row
 from .._task_info import TaskInfo
@@ -43,6 +45,25 @@ def check_db(db: object, is_async: bool, method: str) -> None:
 
 def job_row(topic: str, params: Params, options: Options) -> Row:
     return make_row("job", topic, params, options.get("payload", b""), {**options, "payload": None})
+
+
+# A task's durations count from the enqueue, so its rows have times. A relay refuses the times of a
+# job whose deadline precedes its start, although an add accepts the same job with a duration. Such
+# a row keeps its durations.
+
+
+def timed_job_row(topic: str, params: Params, options: Options, now: datetime) -> Row:
+    row = job_row(topic, params, options)  # Some rules apply only to durations.
+    if (fixed := with_fixed_times(options, now)) is not options:
+        with suppress(Invalid):
+            return job_row(topic, params, fixed)
+    return row
+
+
+def _timed_workflow_row(workflow: WorkflowSpec) -> Row:
+    with suppress(Invalid):
+        return make_workflow_row(workflow, datetime.now(timezone.utc))
+    return make_workflow_row(workflow)
 
 
 @contextmanager
@@ -94,19 +115,20 @@ class OutboxRoute(Route):
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
         check_db(self._db, False, "enqueue")
         with _explaining_missing(self._table):
-            id = run(self._db, partial(steps.insert, self._table, make_workflow_row(workflow)))
+            id = run(self._db, partial(steps.insert, self._table, _timed_workflow_row(workflow)))
         return OutboxJob(self._source, self._table, id, self._db)
 
     async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
         check_db(self._db, True, "enqueue")
-        insert = partial(steps.insert, self._table, make_workflow_row(workflow))
+        insert = partial(steps.insert, self._table, _timed_workflow_row(workflow))
         with _explaining_missing(self._table):
             id = await run_async(self._db, insert)
         return OutboxJob(self._source, self._table, id, self._db)
 
     def _inserts(self, topic: str, calls: list[Call]) -> list[Any]:
         """Checks all rows before the first one is written."""
-        rows = [job_row(topic, params, options) for params, options in calls]
+        now = datetime.now(timezone.utc)
+        rows = [timed_job_row(topic, params, options, now) for params, options in calls]
         return [partial(steps.insert, self._table, row) for row in rows]
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 import re
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime, timezone
 from functools import cache, cached_property, partial
@@ -17,9 +17,11 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from .. import outbox
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
-from .._sql.steps import explain_row_error
+from .._sql.connections import run
+from .._sql.steps import explain_row_error, insert
 from .._task_options import only_job_options, options_to_send, with_defaults
 from .._tasks.app import App
+from .._tasks.outbox import timed_job_row
 from .._tasks.packing import pack
 from .._tasks.templates import Templates
 from . import _calls, _checks, _results
@@ -102,11 +104,15 @@ class Backend(BaseTaskBackend):
             options |= templates.fill(result.args, result.kwargs)
         topic = self.topic(task)
         params, sent = pack(topic, _calls.job_params(result), options_to_send(declared, options))
-        add = partial(outbox.add, connections[self.database], topic, params, id=result.id)
+
+        def add(final: Mapping[str, Any]) -> str:
+            row = timed_job_row(topic, params, {**final, "id": result.id}, _now())
+            return run(connections[self.database], partial(insert, outbox.TABLE, row))
+
         if hooks := self.app._enqueue_hooks:
-            hooks.run(topic, 1, lambda added: add(**added.to_options(sent)))
+            hooks.run(topic, 1, lambda added: add(added.to_options(sent)))
         else:
-            add(**sent)
+            add(sent)
         signals.task_enqueued.send(type(self), task_result=result)
         return result
 
