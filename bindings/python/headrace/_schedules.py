@@ -6,11 +6,12 @@ import builtins
 import threading
 from collections.abc import Callable, Iterator
 from datetime import datetime
+from itertools import pairwise
 from types import CodeType
 from typing import TYPE_CHECKING, Any
 
 from . import _log, _redefinitions
-from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound
+from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound, _to_seconds
 from ._schedule_info import ScheduleInfo, schedule_info
 from ._schedule_spec import (
     Made,
@@ -24,6 +25,24 @@ from ._types import Seconds
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+
+def _warn_of_long_window(info: ScheduleInfo) -> None:
+    """All jobs of a schedule have the same `unique` key."""
+    if info.job is None or not info.job.get("unique_for") or len(info.next) < 2:
+        return
+    window = _to_seconds(info.job["unique_for"], "unique_for")
+    gap = min(later.timestamp() - one.timestamp() for one, later in pairwise(info.next))
+    if window >= (gap := max(gap - info.jitter, 0)):
+        _log.warning(
+            "schedule.unique_for_too_long",
+            "schedule %s skips each time at which an earlier job still holds the unique key, "
+            "because unique_for is %g s and two firings can be %g s apart; shorten or remove "
+            "unique_for",
+            info.name,
+            window,
+            gap,
+        )
 
 
 class Schedule:
@@ -130,6 +149,7 @@ class Schedules:
                 name,
                 info.tz,
             )
+        _warn_of_long_window(info)
         return info
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ScheduleInfo]:

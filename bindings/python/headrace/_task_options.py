@@ -95,6 +95,11 @@ _NO_DEFAULT = (
     "unique_after",
     "external",
 )
+# The options that are invalid without another option.
+_DEPENDENT_OPTIONS = {
+    "unique": ("unique_until", "unique_for", "unique_after"),
+    "unique_for": ("unique_after",),
+}
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
@@ -222,11 +227,19 @@ def options_to_send(declared: Mapping[str, Any], options: Mapping[str, Any]) -> 
     return options
 
 
+def with_changes(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Overrides options. A change to `None` also drops the options of `base` that depend on it."""
+    for option, dependents in _DEPENDENT_OPTIONS.items():
+        if option in changes and changes[option] is None:
+            base = {name: value for name, value in base.items() if name not in dependents}
+    return {**base, **changes}
+
+
 def merge_job_options(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
     """Returns `base` with the changes, of which `None` removes an option, or raises Invalid."""
     merged = {
         name: tuple(value) if isinstance(value, list | set | Iterator) else value
-        for name, value in {**base, **changes}.items()
+        for name, value in with_changes(base, changes).items()
         if value is not None
     }
     checked = _native._row_options(merged)

@@ -181,3 +181,13 @@ def test_overlapping_runs_without_parallel_cause_a_warning(node, caplog):
     node.schedule(NEVER_SOON, name="forgotten", overlap="allow")(print)
     [message] = coded(caplog, "schedule.overlap_needs_parallel")
     assert "schedule forgotten" in message
+
+
+def test_a_unique_window_that_reaches_the_next_time_causes_a_warning(node, caplog):
+    cases = {"equal": ("1h", 0), "shorter": ("50m", 0), "jittered": ("50m", "20m")}
+    for name, (window, jitter) in cases.items():
+        node.schedules.set(
+            name, "every 1h", job=name, unique="one", unique_for=window, jitter=jitter
+        )
+    warned = [text.split()[1] for text in coded(caplog, "schedule.unique_for_too_long")]
+    assert warned == ["equal", "jittered"]

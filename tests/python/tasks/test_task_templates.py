@@ -68,6 +68,14 @@ def test_using_replaces_a_template_with_a_literal(headrace_app):
     assert charge.enqueue(2).existed
 
 
+def test_removing_the_unique_key_removes_its_options(headrace_app):
+    _, charge = make_app()
+    timed = charge.using(key=None, unique_for=60, unique_after="success")
+    timed.using(unique=None).enqueue(1)
+    timed.using(unique_for=None).enqueue(2)
+    assert [job.options for job in headrace_app.jobs] == [{}, {"unique": "2"}]
+
+
 def test_a_step_of_a_workflow_has_the_key_of_its_own_arguments(headrace_app):
     _, charge = make_app()
     step = charge.using(unique=None)

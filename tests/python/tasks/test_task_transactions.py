@@ -1,7 +1,9 @@
 """Tasks that are enqueued with db=."""
 
 import asyncio
+import time
 from contextlib import closing
+from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 
 import headrace
@@ -164,3 +166,49 @@ def test_a_large_argument_is_not_told_to_use_a_payload(app, node, db, route):
             enqueue.enqueue().result(30)
     else:
         enqueue()
+
+
+@only("sqlite3")
+def test_durations_count_from_the_enqueue_and_not_from_the_relay(app, node, db):
+    plain = app.task(double)
+    task, one = plain.using(db=db.own), Decimal(1)
+    jobs = [task.using(**{name: 0.01}).enqueue(one) for name in ("expires", "deadline")]
+    workflow = plain.bind(one).then(plain).using(db=db.own)
+    jobs.append(workflow.enqueue(deadline=0.01))
+    delayed = [task.using(delay="1h").enqueue(one), workflow.enqueue(delay="1h")]
+    due = datetime.now(timezone.utc) + timedelta(hours=1)
+    db.own.commit()
+    time.sleep(0.02)
+    with working(app, node), node.relay(db.url):
+        wait_for(lambda: db.states() == [] and all(job.info().done for job in jobs))
+    assert [job.info().state for job in jobs] == ["EXPIRED", "STOPPED", "STOPPED"]
+    starts = [job.not_before for job in node.jobs.find(state="DELAYED") if job.not_before]
+    assert len(starts) >= len(delayed) and max(starts) <= due
+
+
+@only("sqlite3")
+def test_a_row_is_refused_only_if_an_add_is_refused(app, db):
+    plain, one = app.task(double), Decimal(1)
+    workflow = plain.using(expires=5).bind(one).then(plain).using(db=db.own)
+    with pytest.raises(headrace.Invalid, match="before its delay"):
+        plain.using(db=db.own, delay=9, expires=5).enqueue(one)
+    with pytest.raises(headrace.Invalid, match="before its delay"):
+        workflow.enqueue(delay=9)
+    far = datetime(2096, 1, 1, tzinfo=timezone.utc)
+    with pytest.raises(headrace.Invalid, match="not both"):
+        workflow.enqueue(delay=1, not_before=far)
+    plain.using(db=db.own, not_before=far, deadline=5).enqueue(one)
+    workflow.enqueue(not_before=far, deadline=5)
+
+
+def test_a_duplicate_of_a_job_whose_result_is_gone_names_the_cause(app, node):
+    node.queues["brief"].set(keep_count=1)
+    task = app.task(double, queue="brief", unique="{price}", unique_for="1h")
+    with working(app, node):
+        for price in range(3):
+            task.enqueue(Decimal(price)).result(30)
+    wait_for(lambda: node.jobs.count(queue="brief") < 3)
+    duplicate = task.enqueue(Decimal(0))
+    for call in duplicate.result, duplicate.info:
+        with pytest.raises(headrace.NotFound, match="keep to at least unique_for"):
+            call(30)

@@ -92,6 +92,40 @@ def test_a_queue_that_nothing_uses_causes_a_warning(site):
     assert "--queues names the queue routet" in routet and routet.endswith("'routed'?")
 
 
+WINDOWS = """
+import asyncio, time
+app.queues = {"week": {"keep": "7d"}, "routed": {"keep": "7d", "topics": ["far.>"]}}
+
+def pause() -> None:
+    time.sleep(0.01)
+
+async def apause() -> None:
+    await asyncio.sleep(0.01)
+
+app.task(pause, name="brief", unique="a", unique_for=0.001)
+app.task(apause, name="async_brief", unique="a", unique_for=0.001)
+app.task(pause, name="ordered", unique="a", unique_for=0.001)
+app.task(pause, name="forgotten", unique="a", unique_for="7d")
+app.task(pause, name="kept", unique="a", unique_for="7d", queue="week")
+app.task(pause, name="far.kept", unique="a", unique_for="7d")
+"""
+
+
+@pytest.mark.slow
+def test_a_worker_warns_of_unfitting_unique_windows_and_a_repeated_limit(site):
+    (site.folder / "lab.py").write_text(LAB + WINDOWS)
+    _, client = site.back_end("--limit=gpu=1", "--limit=gpu=2", app="lab")
+    [line] = logged(site, "worker.limit_repeated")
+    assert "queue gpu" in line and "the last one, 2," in line
+    [line] = logged(site, "task.unique_for_too_long")
+    assert "task forgotten" in line and "{'default': {'keep': '7d'}}" in line
+
+    for topic in ["brief", "async_brief", "ordered", "kept"] * 2:
+        client.jobs.add(topic, key="k" if topic == "ordered" else None).result(DEADLINE)
+    topics = [line.split()[4] for line in logged(site, "task.unique_for_too_short")]
+    assert topics == ["brief", "async_brief"]
+
+
 CARELESS = """
 import sentry_sdk, time
 from headrace.sentry import HeadraceIntegration

@@ -45,7 +45,11 @@ class TaskHandle(Generic[R_co]):
 
     @property
     def id(self) -> str:
-        """The job's ID, with which `App.job()` finds the job in any process."""
+        """The job's ID, with which `App.job()` finds the job in any process.
+
+        A job that a task enqueues is dropped if another job holds its `unique` key at the task's
+        end. No job then has this ID. With `now=True`, you get the ID of the key's holder instead.
+        """
         return self._job.id
 
     @property
@@ -67,7 +71,8 @@ class TaskHandle(Generic[R_co]):
         Raises:
             JobFailed: The job did not succeed.
             Timeout: The job has not finished. It is not stopped.
-            NotFound: The job is no longer retained, or its transaction was rolled back.
+            NotFound: The job is no longer retained, its transaction was rolled back, or a task has
+                enqueued it as a duplicate (see `id`).
             Invalid: The calling task has enqueued the job without `now=True`, the calling task is
                 async, or the result does not match the task's return annotation.
         """
@@ -76,14 +81,22 @@ class TaskHandle(Generic[R_co]):
                 f"result() would block the loop of all async tasks, so job {self.id} might never "
                 "run; in an async task, use `await job` or `await job.aresult(timeout)`"
             )
-        plain = self._job.result(_time_to_wait(timeout))
+        try:
+            plain = self._job.result(_time_to_wait(timeout))
+        except NotFound as error:
+            self._explain(error)
+            raise
         if callable(self._signature):
             return self._decode(plain, self._signature(self.info().topic or ""))
         return self._decode(plain, self._signature)
 
     async def aresult(self, timeout: Seconds | None = None) -> R_co:
         """The async form of `result()`. Cancelling the wait does not stop the job."""
-        plain = await self._job.aresult(_time_to_wait(timeout))
+        try:
+            plain = await self._job.aresult(_time_to_wait(timeout))
+        except NotFound as error:
+            self._explain(error)
+            raise
         if callable(self._signature):
             return self._decode(plain, self._signature((await self.ainfo()).topic or ""))
         return self._decode(plain, self._signature)
@@ -93,11 +106,19 @@ class TaskHandle(Generic[R_co]):
 
     def info(self, timeout: Seconds = 5.0) -> TaskInfo:
         """Fetches the job's current status, or raises `NotFound`."""
-        return self._job.info(_to_seconds(timeout, "timeout"))
+        try:
+            return self._job.info(_to_seconds(timeout, "timeout"))
+        except NotFound as error:
+            self._explain(error)
+            raise
 
     async def ainfo(self, timeout: Seconds = 5.0) -> TaskInfo:
         """The async form of `info()`."""
-        return await self._job.ainfo(_to_seconds(timeout, "timeout"))
+        try:
+            return await self._job.ainfo(_to_seconds(timeout, "timeout"))
+        except NotFound as error:
+            self._explain(error)
+            raise
 
     def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         """Stops the job like `Jobs.stop()`, and kills its task if that outlasts `kill_after`.
@@ -155,6 +176,14 @@ class TaskHandle(Generic[R_co]):
     async def aworkflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
         """The async form of `workflow_counts()`."""
         return await self._acontrol(self._job.workflow_counts, timeout)
+
+    def _explain(self, error: NotFound) -> None:
+        if self._job.existed:
+            error.args = (
+                f"{error}; the enqueue has added nothing, because this earlier job held the unique "
+                "key; if the key has outlasted the result, set the queue's option keep to at least "
+                "unique_for, and use another key to run the work again",
+            )
 
     def _control(self, call: Callable[..., T], *arguments: object) -> T:
         """An outbox row learns only from `info()` that it is the duplicate of another job."""

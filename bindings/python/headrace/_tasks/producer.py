@@ -79,7 +79,8 @@ class TaskProducer(Generic[P, R_co]):
         """Adds a job that calls the function with these arguments, and returns its handle.
 
         The call returns when the job is stored. In a running task, the job is stored only if that
-        task's job succeeds.
+        task's job succeeds, and if no other job holds the `unique` key by then. Otherwise the
+        handle's ID names no job.
 
         Raises:
             TypeError: The arguments do not match the function's parameters.

@@ -48,6 +48,7 @@ from .service import Service
 from .signals import Signals, reset_signals
 from .streams import DroppedLines, abandon_blocked_streams, guard_streams
 from .supervisor import Supervisor
+from .unique_windows import warn_of_short_retention
 
 
 def main(argv: list[str]) -> int:
@@ -146,6 +147,14 @@ def _run(
 ) -> None:
     if options.has_default_processes:
         warn_of_cpu_quota(options.processes)
+    for queue in options.repeated_limits:
+        _log.warning(
+            "worker.limit_repeated",
+            "--limit names the queue %s with different numbers, and only the last one, %d, "
+            "applies; remove the others",
+            queue,
+            options.limit[queue],
+        )
     if app.eager:
         _log.warning(
             "worker.app_is_eager",
@@ -213,6 +222,7 @@ def _run(
         warn_of_unused_queues(options, app, node)
         _create_queues(options, app, node)
         app.declare_tasks(node)
+        warn_of_short_retention(app, node)
         prepare(node)
         app.declare_schedules(node)
         new_stores = NewStoreWatch(node, declare_again)

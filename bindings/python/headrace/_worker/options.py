@@ -34,6 +34,7 @@ class Options:
     async_jobs: int
     queues: list[str]
     limit: dict[str, int]
+    repeated_limits: list[str]  # The queues for which a later `--limit` has replaced a number.
     max_jobs: int | None
     max_memory: int | None
     burst: bool
@@ -86,14 +87,16 @@ def parse(argv: list[str]) -> Options:
 
 def from_values(values: Mapping[str, Any]) -> Options:
     """Returns the options among the values that a parser has read, or raises `UsageError`."""
-    values = {**values, "has_default_processes": values["processes"] is None}
+    values = {**values, "has_default_processes": values["processes"] is None, "repeated_limits": []}
     given = {field.name: values[field.name] for field in fields(Options)}
     if isinstance(given["node"], list):
         given["node"] = ",".join(given["node"])
     if given["listen"] is not None:
         given["listen"] = _complete_address(given["listen"])
     _check_modes(given)
-    given["limit"] = dict(map(_limit, given["limit"]))
+    limits = list(map(_limit, given["limit"]))
+    given["limit"] = dict(limits)
+    given["repeated_limits"] = sorted({name for name, _ in set(limits) - given["limit"].items()})
     if given["queues"] and (others := given["limit"].keys() - given["queues"]):
         raise UsageError(f"--limit names the queue {min(others)}; add that queue to --queues")
     if given["processes"] is None:

@@ -27,6 +27,7 @@ from .._task_options import (
     checked_task_options,
     may_have_templates,
     only_job_options,
+    with_changes,
 )
 from .._tasks.templates import Templates, find_templates
 from .._tasks.workflow import Step, Workflow, bind
@@ -125,7 +126,7 @@ def _is_copy(task: Any) -> bool:
 
 def _copy_with(task: Any, options: Mapping[str, Any]) -> BackendTask:
     if isinstance(task, BackendTask):
-        return replace(task, own_options={**(task.own_options or {}), **options})
+        return replace(task, own_options=with_changes(task.own_options or {}, options))
     if type(task) is not base.Task:
         raise TypeError(
             f"task_options() cannot copy {task.module_path}, because the task's backend has a task "
@@ -138,7 +139,9 @@ def _copy_with(task: Any, options: Mapping[str, Any]) -> BackendTask:
 
 def options_of(task: Any) -> dict[str, Any]:
     """Returns the keywords that `task_options()` received for a task."""
-    return {**getattr(task.func, _ATTRIBUTE, {}), **(getattr(task, "own_options", None) or {})}
+    return with_changes(
+        getattr(task.func, _ATTRIBUTE, {}), getattr(task, "own_options", None) or {}
+    )
 
 
 def default_options(backend_options: Mapping[str, Any]) -> dict[str, Any]:
