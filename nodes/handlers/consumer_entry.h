@@ -43,7 +43,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
-  std::atomic<bool> has_seen_stop{false};  // RunningJob::stopping() has returned true.
+  std::atomic<std::uint64_t> stops_seen{0};  // How often RunningJob::stopping() has returned true.
   std::atomic<StopReason> stop_reason{StopReason::kNone};
   std::atomic<MonoTime> kill_at{kNever};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().

@@ -10,7 +10,10 @@ namespace headrace::runtime {
 namespace {
 
 bool may_hide_undone_work(const RunningJobState& run, StopReason reason, const JobEnd& end) {
-  if (run.disowned) return false;
+  // A handler that quits reads the flag once, or once more after its loop. A handler that finishes
+  // its work reads the flag again at each step.
+  constexpr unsigned kMostReadsBeforeQuitting = 2;
+  if (run.disowned || run.stops_seen > kMostReadsBeforeQuitting) return false;
   // A soft time limit exists so that a handler can return what it has, or add a job for the rest.
   if (reason == StopReason::kSoftTimeLimit) return end.result.empty() && end.outputs.empty();
   return reason == StopReason::kClosing || reason == StopReason::kLost;  // Others void the result.
@@ -36,10 +39,10 @@ void warn_of_early_success(const RunningJobState& run, const JobEnd& end) {
                 "job " + run.job->id.hex() + " at " + run.job->topic +
                     " has returned normally after it was told to stop (" +
                     std::string(name_of(reason)) +
-                    "), so it counts as a success, and any work that it has left out is not "
-                    "repeated; to stop early, raise headrace.HandBack (C++: return "
-                    "JobOutcome::hand_back()); if the success is intended, check stop_reason "
-                    "instead of stopping");
+                    "), so it counts as a success; if the handler has left out work, nothing "
+                    "repeats that work, so raise headrace.HandBack to stop early (C++: return "
+                    "JobOutcome::hand_back()); if the handler has finished its work, ignore this "
+                    "warning");
 }
 
 }  // namespace headrace::runtime

@@ -102,7 +102,7 @@ StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }
 
 bool RunningJob::stopping() const {
   if (!state_.stopping.load()) return false;
-  state_.has_seen_stop = true;
+  ++state_.stops_seen;
   return true;
 }
 

@@ -104,7 +104,7 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
     if (auto note = control::workflow_warning(end.outputs); note && run.consumer->warn)
       run.consumer->warn(note->code, std::move(note->text));
   }
-  if (run.has_seen_stop && end.kind == JobEnd::Kind::kOk) warn_of_early_success(run, end);
+  if (run.stops_seen > 0 && end.kind == JobEnd::Kind::kOk) warn_of_early_success(run, end);
   if (updates != nullptr) {
     if (run.lent) take_back_now(run);
     run.stopping = true;

@@ -33,6 +33,11 @@ def hands_back(job):
     raise headrace.HandBack
 
 
+def finishes_its_steps(job):
+    wait_for(lambda: job.stopping)
+    return [job.stopping for _ in range(2)]
+
+
 def checks_the_reason(job):
     wait_for(lambda: job.stop_reason)
 
@@ -43,6 +48,7 @@ def checks_the_reason(job):
         (returns_early, True),
         (returns_a_result, True),
         (hands_back, False),
+        (finishes_its_steps, False),
         (checks_the_reason, False),
     ],
 )
