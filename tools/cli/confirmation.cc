@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <fstream>
 #include <iostream>
 
 #include "core/base/words.h"
@@ -9,8 +10,15 @@
 namespace headrace::cli {
 namespace {
 
+bool is_in_foreground() { return ::tcgetpgrp(STDIN_FILENO) == ::getpgrp(); }
+
 std::optional<int> ask_yes_or_no(const std::string& deed) {
-  std::cerr << "headrace: " << deed << "? [y/N] ";
+  // Nobody would see the question in a redirected standard error.
+  std::ofstream terminal;
+  if (::isatty(STDERR_FILENO) == 0 && is_in_foreground()) terminal.open("/dev/tty");
+  std::ostream& out = terminal.is_open() ? terminal : std::cerr;
+  if (terminal.is_open()) out << "headrace: any warnings are in the redirected standard error\n";
+  out << "headrace: " << deed << "? [y/N] " << std::flush;
   std::string answer;
   std::getline(std::cin, answer);
   answer = plain_name(answer);
@@ -26,8 +34,7 @@ std::optional<int> confirm(const Options& options, const std::string& deed) {
 }
 
 std::optional<int> confirm_at_terminal(const std::string& deed) {
-  // The kernel would stop a background job that reads, and nobody would see a redirected question.
-  if (::tcgetpgrp(STDIN_FILENO) != ::getpgrp() || ::isatty(STDERR_FILENO) == 0) return {};
+  if (!is_in_foreground()) return {};  // The kernel would stop a background job that reads.
   return ask_yes_or_no(deed);
 }
 

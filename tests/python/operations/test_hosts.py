@@ -220,6 +220,7 @@ def test_retire_needs_only_the_data_directory(farm, running):
 def test_retire_asks_at_a_terminal(farm: Farm) -> None:
     command = "node", "--retire", "--data", farm.host.home() / "birch"
     assert "permanently" in reply_at_terminal("", *command, code=1)
+    assert "permanently" in reply_at_terminal("n", *command, code=1, streams=["stdin", "stdout"])
     assert farm.birch.running
     assert "and retired" in reply_at_terminal("y", *command, code=0)
 

@@ -62,6 +62,7 @@ def test_a_start_on_a_backup_asks_at_a_terminal_and_warns_a_script_once(tmp_path
     for command in (["node", *LOOPBACK], ["worker", "shop:app"]):
         screen = reply_at_terminal("n", *command, "--data", backup, code=1)
         assert f"job list --data {backup}" in screen
+        reply_at_terminal("n", *command, "--data", backup, code=1, streams=["stdin", "stdout"])
     assert contents(backup) == before
 
     def warns(directory: Path, *options: str) -> bool:
