@@ -109,7 +109,7 @@ void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& top
     // But one short run of a failing job does not end the wait behind that job.
     const bool pauses = wait.cause == TopicCause::kSuspended || streak.repeats() ||
                         before == TopicCause::kBehindFailures;
-    if (!pauses) clock.age = {};
+    if (!pauses || !is_due) clock.age = {};
     return;
   }
   if (topic.progress.has_lost_job) {

@@ -176,9 +176,10 @@ TEST_CASE("A failing job that halts an order is named with its error, until it s
   w.add_jobs(5, new_job(GENERATE("book", "other")));
   w.end_runs(worker, "book", failed_run(), 70s);
   CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kBehindFailures});
-  CHECK(w.longest_wait().job == first);
-  CHECK(w.longest_wait().error == "the ledger is closed");
-  CHECK(w.longest_wait().detail.ends_with("the job ahead waits for its next attempt"));
+  const auto stall = progress::find_stalls(w.owner.peer->progress(), 60s).at(0).work;
+  CHECK(stall.job == first);
+  CHECK(stall.error == "the ledger is closed");
+  CHECK(stall.detail.ends_with("the job ahead waits for its next attempt"));
   w.end_runs(worker, "book", {}, 120s);
   w.pass_without_stall(20s);
 }

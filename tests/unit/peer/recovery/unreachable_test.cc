@@ -132,7 +132,7 @@ TEST_CASE("A consumer that its queue excludes is not called unreachable") {
   w.block(w.owner, w.hidden);
   const auto id = w.add_jobs(1).at(0);
   w.advance(20s);
-  CHECK_THAT(w.info(id).why, Contains("excluded by the `nodes` option"));
+  CHECK_THAT(w.info(id).why, Contains("the `nodes` option of queue default excludes it"));
   CHECK(w.warnings() == 0);
 }
 
