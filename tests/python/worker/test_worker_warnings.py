@@ -4,7 +4,7 @@ import headrace
 import pytest
 from headrace._worker import cpu_quota, options
 from waiting import wait_for
-from worker_site import DEADLINE, site  # noqa: F401 - fixture
+from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
 
@@ -124,6 +124,34 @@ def test_a_worker_warns_of_unfitting_unique_windows_and_a_repeated_limit(site):
         client.jobs.add(topic, key="k" if topic == "ordered" else None).result(DEADLINE)
     topics = [line.split()[4] for line in logged(site, "task.unique_for_too_short")]
     assert topics == ["brief", "async_brief"]
+
+
+KEYS = """
+app.queues = {"shared": {"scope": "cluster"}}
+
+def book(account: str = "a") -> None:
+    pass
+
+app.task(book, name="everywhere", unique="{account}", queue="shared")
+app.task(book, name="local", key="{account}")
+"""
+
+
+@pytest.mark.slow
+def test_a_worker_warns_where_the_keys_of_a_task_do_not_hold(site):
+    (site.folder / "lab.py").write_text(LAB + KEYS)
+    worker, client = site.back_end(app="lab")
+    client.jobs.add("local", key="a").result(DEADLINE)
+    assert not logged(site, "task.keys_per_store") + logged(site, "task.key_missing")
+    first, second = (client.jobs.add("local") for _ in range(2))
+    for job in (first, second):
+        job.result(DEADLINE)
+    [line] = logged(site, "task.key_missing")
+    assert first.id in line or second.id in line
+
+    site.start("--data=other", *LOOPBACK, f"--join={worker.ready['listen']}", app="lab")
+    [line] = logged(site, "task.keys_per_store")
+    assert "2 stores" in line and "two jobs of local with" in line
 
 
 CARELESS = """

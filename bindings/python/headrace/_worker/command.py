@@ -48,7 +48,7 @@ from .service import Service
 from .signals import Signals, reset_signals
 from .streams import DroppedLines, abandon_blocked_streams, guard_streams
 from .supervisor import Supervisor
-from .unique_windows import warn_of_short_retention
+from .key_checks import warn_of_several_stores, warn_of_short_retention
 
 
 def main(argv: list[str]) -> int:
@@ -223,6 +223,7 @@ def _run(
         _create_queues(options, app, node)
         app.declare_tasks(node)
         warn_of_short_retention(app, node)
+        warn_of_several_stores(app, node)
         prepare(node)
         app.declare_schedules(node)
         new_stores = NewStoreWatch(node, declare_again)

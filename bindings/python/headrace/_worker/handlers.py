@@ -18,9 +18,9 @@ from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
 from .edits import EditWatch
+from .key_checks import watched_arun, watched_run
 from .logs import JobLogger
 from .memory import format_size, resident_bytes
-from .unique_windows import watched_arun, watched_run
 
 T = TypeVar("T")
 Handler = Callable[[RunningJob], T]

@@ -1,4 +1,4 @@
-"""Warns if the `unique_for` of a task is shorter than its jobs, or longer than their retention."""
+"""Warns where the options `key`, `unique` and `unique_for` of a task promise more than holds."""
 
 from __future__ import annotations
 
@@ -16,31 +16,61 @@ _DEFAULT_KEEP = "1d"  # The default of a node's `keep_results`.
 
 
 def watched_run(task: Task[Any, Any]) -> Callable[[RunningJob], object]:
-    """Returns the handler of a plain task. Only a task with `unique_for` pays for the check."""
-    if (check := _window_check(task)) is None:
+    """Returns the handler of a plain task. Only a task with keys pays for the checks."""
+    if not (checks := _checks_of(task)):
         return task.run_job
 
     def run(job: RunningJob) -> object:
         try:
             return task.run_job(job)
         finally:
-            check(job)
+            for check in checks:
+                check(job)
 
     return run
 
 
 def watched_arun(task: Task[Any, Any]) -> Callable[[RunningJob], Awaitable[object]]:
     """The form of `watched_run()` for an async task."""
-    if (check := _window_check(task)) is None:
+    if not (checks := _checks_of(task)):
         return task.arun_job
 
     async def run(job: RunningJob) -> object:
         try:
             return await task.arun_job(job)
         finally:
-            check(job)
+            for check in checks:
+                check(job)
 
     return run
+
+
+def _declares(task: Task[Any, Any], option: str) -> bool:
+    templates = task._encoder.templates
+    return option in task.options or (templates is not None and option in templates.texts)
+
+
+def _checks_of(task: Task[Any, Any]) -> list[Callable[[RunningJob], None]]:
+    return [check for check in (_key_check(task), _window_check(task)) if check is not None]
+
+
+def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
+    if not _declares(task, "key"):
+        return None
+    jobs_without_key = itertools.count()
+
+    def check(job: RunningJob) -> None:
+        if job.key is None and next(jobs_without_key) == 0:
+            _log.warning(
+                "task.key_missing",
+                "job %s at %s has run without the ordering key that its task declares; only the "
+                "task's own enqueue applies key= and unique=, so a program that adds jobs by "
+                "their topic must pass these options, as in `headrace job add --key`",
+                job.id,
+                task.topic,
+            )
+
+    return check
 
 
 def _window_of(task: Task[Any, Any]) -> float:
@@ -82,7 +112,7 @@ def warn_of_short_retention(app: App, node: Node) -> None:
         return
     for topic, window in windows.items():
         options = app.tasks[topic].options
-        names = [options["queue"]] if options.get("queue") else _queues_for(topic, queues)
+        names = _queues_for(app.tasks[topic], queues)
         if not all(_forgets_within(window, queues.get(name, {})) for name in names):
             continue
         keep = queues.get(names[0], {}).get("keep")
@@ -99,12 +129,42 @@ def warn_of_short_retention(app: App, node: Node) -> None:
         )
 
 
-def _queues_for(topic: str, queues: Queues) -> list[str]:
-    """Returns the queues among which the owner chooses for a job that names no queue."""
+def warn_of_several_stores(app: App, node: Node) -> None:
+    """Call this after the app has declared its queues."""
+    tasks = [one for one in app.tasks.values() if _declares(one, "key") or _declares(one, "unique")]
+    stores = sorted(one.name for one in node.members() if one.has_store and one.state == "alive")
+    if not tasks or len(stores) < 2:
+        return
+    try:
+        if node.replicas.list():  # The hosts of a replica set store their new jobs in the set.
+            return
+        queues = _existing_queues(node)
+    except Error:  # The role worker may not read these.
+        return
+    local = sorted(
+        task.topic
+        for task in tasks
+        if any(queues.get(name, {}).get("scope") != "cluster" for name in _queues_for(task, queues))
+    )
+    if local:
+        _log.warning(
+            "task.keys_per_store",
+            "the cluster has %d stores, and each store applies key= and unique= only to its own "
+            "jobs, so two jobs of %s with one key can run at the same time; enqueue at one store, "
+            "or use a queue with scope='cluster'",
+            len(stores),
+            local[0] if len(local) == 1 else f"{local[0]} (and of {len(local) - 1} more)",
+        )
+
+
+def _queues_for(task: Task[Any, Any], queues: Queues) -> list[str]:
+    """Returns the task's queue, or else the queues among which the owner chooses."""
+    if declared := task.options.get("queue"):
+        return [declared]
     matching = [
         name
         for name, queue in queues.items()
-        if any(_matches(pattern, topic) for pattern in queue.get("topics") or ())
+        if any(_matches(pattern, task.topic) for pattern in queue.get("topics") or ())
     ]
     return matching or ["default"]
 
