@@ -55,8 +55,9 @@ class Farm(contextlib.ExitStack):
         wait_for(lambda: daemon.get("/readyz")[0] == 200, PATIENCE, interval=0.1)
         return daemon
 
-    def worker(self, handler, **options):
-        node = headrace.Node(name="render", join=self.daemons[0].endpoint, beacon=False)
+    def worker(self, handler, tags=None, **options):
+        seed = self.daemons[0].endpoint
+        node = headrace.Node(name="render", join=seed, beacon=False, tags=tags or {})
         self.enter_context(node).consume("frame", handler, **options)
         return node
 
@@ -287,9 +288,9 @@ def runs_that_miss_their_deadlines(farm):
     return anvil, cure
 
 
-def beside_a_healthy_task(farm, handler):
+def beside_a_healthy_task(farm, handler, tags=None):
     """Returns a worker with the tasks `frame` and `mail`, and keeps adding jobs for `mail`."""
-    node, over = farm.worker(handler, parallel=2), threading.Event()
+    node, over = farm.worker(handler, tags, parallel=2), threading.Event()
     node.consume("mail", lambda _: None)
 
     def add_mails():
@@ -324,6 +325,20 @@ def slots_that_hang_on_a_lock(farm):
     for job in node.jobs.add_many([{"topic": "frame"}] * 100):
         job.result(PATIENCE)
     node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * 5)
+    return anvil, lambda _: unlocked.set()
+
+
+def run_that_hangs_at_the_limit_of_its_worker(farm):
+    anvil, unlocked = farm.ready_daemon("anvil"), threading.Event()
+    farm.run("queue set gpu topics=frame")
+    time.sleep(5)  # As above.
+    node = beside_a_healthy_task(
+        farm, lambda job: job.params and unlocked.wait() and None, tags={"headrace.limits": "gpu=1"}
+    )
+    farm.callback(unlocked.set)
+    for job in node.jobs.add_many([{"topic": "frame"}] * 100):
+        job.result(PATIENCE)
+    node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * 2)
     return anvil, lambda _: unlocked.set()
 
 
@@ -385,6 +400,12 @@ STALLS = [
     Stall(task_that_always_fails, ("jobs.failing",), "TopicFailing"),
     # On a loaded machine, the longest success can take a second, which counts a hundred times.
     Stall(slots_that_hang_on_a_lock, ("queue.stalled",), "QueueStalled", named_within=300),
+    Stall(
+        run_that_hangs_at_the_limit_of_its_worker,
+        ("queue.stalled",),
+        "QueueStalled",
+        named_within=300,
+    ),
     Stall(mistyped_registration, ("work.discarded",), "WorkDiscarded"),
     Stall(
         forgotten_host, ("host.forgotten",), "HostStalled", is_ready=False, is_logged_at_once=True

@@ -179,10 +179,20 @@ void count_durable_events(const Survey& survey, Status& status) {
 ScheduleTotals count_schedules(const std::vector<ScheduleInfo>& schedules,
                                const std::vector<Trouble>& troubles) {
   ScheduleTotals totals{schedules.size()};
-  for (const ScheduleInfo& schedule : schedules)
-    totals.suspended += schedule.state == ScheduleState::kSuspended ? 1 : 0;
-  for (const Trouble& trouble : troubles)
-    totals.troubled += trouble.code.starts_with("schedule.") ? 1U : 0U;
+  std::set<std::string_view> troubled;
+  for (const Trouble& trouble : troubles) {
+    if (trouble.code.starts_with("schedule.")) troubled.insert(trouble.subject);
+  }
+  for (const ScheduleInfo& schedule : schedules) {
+    const auto& outcome = schedule.outcome;
+    if (schedule.state == ScheduleState::kSuspended) {
+      ++totals.suspended;
+    } else if (troubled.contains(schedule.name)) {
+      ++totals.troubled;
+    } else if (outcome && is_failure(outcome->state)) {
+      ++totals.failed_last;
+    }
+  }
   return totals;
 }
 

@@ -71,6 +71,7 @@ struct ReplicaSetStatus {
 
 struct ScheduleTotals {
   std::uint64_t total = 0, troubled = 0, suspended = 0;
+  std::uint64_t failed_last = 0;  // Not suspended and in no trouble, but the last job has failed.
 };
 
 // The jobs that wait for their parts, at the owners that answered.

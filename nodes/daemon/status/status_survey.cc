@@ -49,12 +49,15 @@ void ask_for_dead_rows(FanOut& nodes, SurveyedNode& node) {
 }
 
 void ask_for_details(FanOut& nodes, const NodeId& owner, std::vector<QueueInfo>& queues) {
-  std::size_t count = 0;
+  // Old failures in many queues must not crowd out the queues whose jobs wait now.
+  std::size_t waiting = 0, failed = 0;
   for (QueueInfo& queue : queues) {
     const bool fails = std::ranges::any_of(queue.failing, [](const QueueConsumer& consumer) {
       return consumer.failures_in_a_row >= limits::kFailuresBeforePause;
     });
-    if ((queue.figures.unconsumed == 0 && !fails) || ++count > kDetailedQueues) continue;
+    const bool waits = fails || queue.figures.unconsumed > 0;
+    if (!waits && queue.figures.unhandled == 0) continue;
+    if (++(waits ? waiting : failed) > kDetailedQueues) continue;
     const call::ViewQueues call{ViewPart::kQueues, owner, queue.name};
     nodes.ask(owner, call, [&queue](Result<QueueView> view) {
       if (view && view->queues.size() == 1) queue = std::move(view->queues.front());

@@ -34,8 +34,8 @@ struct SurveyedNode {
   // Empty for a node that is offline or silent, or that runs release 0.1 or 0.2.
   std::optional<call::NodeReport> report{};
   OutboxInfo outbox{};  // Decoded from the report.
-  // The queues of an owner node that answered. Only a queue with unconsumed jobs or failing
-  // consumers has its topics and consumers.
+  // The queues of an owner node that answered. Only a queue with unconsumed jobs, failed jobs or
+  // failing consumers has its topics and consumers.
   std::optional<std::vector<QueueInfo>> queues{};
   std::string set_aside{};                         // As in call::ReplicaView.
   std::optional<call::ProgressReport> progress{};  // Decoded from the report, if it has one.

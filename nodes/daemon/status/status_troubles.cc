@@ -154,6 +154,8 @@ class TroubleFinder final : Finder {
       remedies.push_back(
           {"To read how a queue can go on without it", "headrace queue move --help"});
     Remedy forget{"If it is gone for good", command("host forget " + owner_word(survey_, owner))};
+    if (namesake != nullptr)
+      forget.purpose = "If the running node has the right data, and the offline one is not needed";
     if (hosts_a_set(owner)) forget.purpose += ", once it is out of its replica set";
     if (is_needed && !knows_cause) forget.command = "headrace host forget --help";
     remedies.push_back(std::move(forget));

@@ -57,13 +57,29 @@ class WorkChecker final : Finder {
     return std::max(criteria_.max_wait, spec_of(queue).target_wait);
   }
 
+  // The figures of a topic count from the start of each owner.
+  std::string worst_topic_sentence(const std::string& queue) const {
+    std::map<std::string, JobFigures> topics;
+    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& info) {
+      if (info.name != queue) return;
+      for (const QueuePart& topic : info.topics) topics[topic.name].merge(topic.figures);
+    });
+    const auto worst = std::ranges::max_element(
+        topics, {}, [](const auto& topic) { return topic.second.failed_jobs; });
+    if (worst == topics.end() || worst->second.failed_jobs == 0) return {};
+    return " Since the last restart, topic " + worst->first +
+           " has failed most often: " + std::to_string(worst->second.failed_jobs) + " failed and " +
+           std::to_string(worst->second.succeeded) + " succeeded.";
+  }
+
   void check_queue(const QueueStatus& queue) {
     const JobFigures& figures = queue.figures;
     const auto word = shell_word(queue.name);
     if (figures.unhandled > 0) {
       const auto selection = " --failed --queue " + word + " --everywhere";
       add("jobs.failed", kWarning, queue.name,
-          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
+          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good." +
+              worst_topic_sentence(queue.name),
           {{"To see why", command("job list" + selection)},
            {"To retry", command("job retry" + selection)},
            {"To dismiss", command("job remove" + selection)}});
@@ -112,6 +128,7 @@ class WorkChecker final : Finder {
       message += " The reason is that " + work.detail + '.';
     } else if (!work.related.empty() && work.related != work.topic) {
       message += " Did you mean " + work.related + '?';
+      return;
     }
     if (work.reason == "drained") {
       remedies.push_back({"To use that host again", command("host resume " + related)});

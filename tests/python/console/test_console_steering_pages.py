@@ -275,7 +275,7 @@ def test_the_buttons_of_remedies_end_the_troubles_of_jobs(ui: Ui, node: headrace
 
     console.post("host/drain", name=node.name)
     node.jobs.add("fails")
-    remedy(page, "but is drained", "Resume the host").click()
+    remedy(page, "is drained", "Resume the host").click()
     wait_for(lambda: node.jobs.count(failed=True) == 1, PATIENCE)
 
 

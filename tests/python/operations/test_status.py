@@ -287,7 +287,10 @@ def test_failed_jobs_and_their_worker_are_warnings(site):
     broken = site.worker("broken", "frame", "false")
     site.add("frame", 10)
     found = site.expect("worker.failing", "jobs.failed")
-    assert found["jobs.failed"]["message"] == "10 jobs of queue default failed for good."
+    assert found["jobs.failed"]["message"] == (
+        "10 jobs of queue default failed for good. Since the last restart, topic frame has failed "
+        "most often: 10 failed and 0 succeeded."
+    )
     wait_for(lambda: site.apply(found["jobs.failed"], "job list").count("GIVEN_UP") == 10)
     assert "broken" in site.apply(found["worker.failing"], "queue show")
     site.run("host drain birch")
@@ -325,6 +328,31 @@ def test_the_last_worker_of_a_topic_is_named(site):
     trouble = site.unconsumed("its last worker, birch/render, has been gone since 20")
     assert "Did you mean" not in trouble["message"]
     assert "birch/render" in site.apply(trouble, "members --all")
+
+
+def test_a_lost_worker_is_named_before_the_workers_of_other_queues(site):
+    def worker(name, queue):
+        tags = {"headrace.host": "birch", "headrace.queues": queue}
+        node = headrace.Node(name=name, cluster="farm", join=site.birch.endpoint, tags=tags)
+        node.consume("shop.mail", lambda _: None)
+        return node
+
+    site.run("queue set mail")
+    with worker("general", "default") as general:
+        with worker("mailer", "mail"):
+            site.run("job add shop.mail --queue mail --wait 50")
+        with worker("second", "default"):
+            wait_for(lambda: "second" in site.run("queue show mail"), DEADLINE)
+        general.jobs.add("shop.mail", queue="mail")
+        trouble = site.unconsumed("the last worker for these jobs, birch/mailer, has been gone")
+        assert "--queues option leaves out queue mail" in trouble["message"]
+
+
+def test_a_schedule_whose_last_job_has_failed_is_not_called_well(site):
+    site.worker("broken", "sweep", "false")
+    site.run("queue set default max_attempts=1")
+    site.run("schedule set sweep 'every 1s' --job sweep")
+    wait_for(lambda: "Schedules: 0 well, 1 whose last job has failed." in site.text(), DEADLINE)
 
 
 @pytest.mark.parametrize(

@@ -228,8 +228,10 @@ std::string waiting_parents_text(const status::WorkflowTotals& totals, bool wide
 std::string schedules_sentence(const std::optional<status::ScheduleTotals>& totals) {
   if (!totals) return "Schedules: ?";
   if (totals->total == 0) return "Schedules: none.";
-  auto text = "Schedules: " + std::to_string(totals->total - totals->troubled - totals->suspended) +
-              " well";
+  const auto others = totals->troubled + totals->suspended + totals->failed_last;
+  auto text = "Schedules: " + std::to_string(totals->total - others) + " well";
+  if (totals->failed_last > 0)
+    text += ", " + std::to_string(totals->failed_last) + " whose last job has failed";
   if (totals->troubled > 0) text += ", " + std::to_string(totals->troubled) + " in trouble";
   if (totals->suspended > 0) text += ", " + std::to_string(totals->suspended) + " suspended";
   return text + '.';

@@ -1,5 +1,7 @@
 #include "tools/cli/jobs/queue_report.h"
 
+#include <set>
+
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
@@ -66,9 +68,11 @@ std::string consumers_table(const std::vector<QueueConsumer>& consumers, bool wi
 
 std::string consumer_remarks(const std::vector<QueueConsumer>& consumers, bool wide) {
   std::string text;
+  std::set<std::string> said;  // The consumers of one process have the same name.
   for (const auto& one : consumers) {
     const auto say = [&](const std::string& remark) {
       const auto whole = printable(one.name + ": " + remark);
+      if (!said.insert(whole).second) return;
       text += wide ? whole + '\n' : wrapped("", whole, 2, terminal_width());
     };
     if (!one.why.empty()) {

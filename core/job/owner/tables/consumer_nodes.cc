@@ -9,7 +9,11 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kRememberedDepartures = 64;  // Workers with the same topics count as one.
+constexpr std::size_t kRememberedDepartures = 64;  // Workers for the same jobs count as one.
+
+bool has_place(const NodeFacts& node, const QueueSpec& queue) {
+  return queue.places_at(node.tags, node.cores) > 0;
+}
 
 // A consumer with several patterns has one advert for each pattern.
 // At least one of them must be valid.
@@ -72,15 +76,22 @@ void ConsumerNodes::note_departure(WallTime now, const NodeId& node) {
     if (auto pattern = TopicPattern::parse(advert.topics)) patterns.push_back(std::move(*pattern));
   }
   if (patterns.empty()) return;
-  Departure departure{TopicSet(std::move(patterns)), worker_name(node), now};
-  std::erase_if(departures_, [&](const Departure& one) { return one.topics == departure.topics; });
+  Departure departure{TopicSet(std::move(patterns)), worker_name(node), entry->facts, now};
+  std::erase_if(departures_, [&](const Departure& one) {
+    return one.topics == departure.topics &&
+           std::ranges::all_of(queues_.all(), [&](const Queue& queue) {
+             return has_place(one.facts, queue.spec) == has_place(departure.facts, queue.spec);
+           });
+  });
   departures_.push_front(std::move(departure));
   if (departures_.size() > kRememberedDepartures) departures_.pop_back();
 }
 
-const ConsumerNodes::Departure* ConsumerNodes::last_worker_of(std::string_view topic) const {
-  const auto found = std::ranges::find_if(
-      departures_, [&](const Departure& one) { return one.topics.matches(topic); });
+const ConsumerNodes::Departure* ConsumerNodes::last_worker_of(std::string_view topic,
+                                                              const QueueSpec& queue) const {
+  const auto found = std::ranges::find_if(departures_, [&](const Departure& one) {
+    return one.topics.matches(topic) && has_place(one.facts, queue);
+  });
   return found != departures_.end() ? &*found : nullptr;
 }
 

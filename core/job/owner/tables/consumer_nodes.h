@@ -50,10 +50,12 @@ class ConsumerNodes final {
   struct Departure {
     TopicSet topics;
     std::string worker;
+    NodeFacts facts;
     WallTime time;
   };
   void note_departure(WallTime now, const NodeId& node);  // Before any of its consumers ends.
-  const Departure* last_worker_of(std::string_view topic) const;  // Null if none is remembered.
+  // The last worker that could take such jobs. Null if none is remembered.
+  const Departure* last_worker_of(std::string_view topic, const QueueSpec& queue) const;
   // The consumed topic of which `topic` may be a misspelling, or "".
   std::string closest_topic(std::string_view topic) const;
 

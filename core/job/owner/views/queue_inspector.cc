@@ -62,7 +62,18 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AskWorkers& ask) {
   }
   if (queues_.room(queue) == 0)
     return {queue.spec.interval != Nanos{} ? WaitCause::kLimited : WaitCause::kNotStarting};
+  if (const auto job = hung_job_at_node_limit(topic)) return {WaitCause::kHung, job};
   return wait_for_consumers(topic, ask);
+}
+
+// A worker at its limit for a queue still runs the jobs of other queues, and so reports no long run.
+std::uint64_t QueueInspector::hung_job_at_node_limit(const LaneSet& topic) {
+  if (dispatcher_.takers(topic) != Dispatcher::Are::kAtLimit) return 0;
+  const auto may_hold_unstarted_job = [](const Window* window) {
+    return window->held() > 0 && window->consumer->held() > window->slots;
+  };
+  if (std::ranges::any_of(dispatcher_.windows_for(topic), may_hold_unstarted_job)) return 0;
+  return runs().hung_job[topic.queue];
 }
 
 std::set<std::uint32_t> QueueInspector::failing_groups(const Queue& queue) {
@@ -197,7 +208,10 @@ QueueInspector::Runs& QueueInspector::runs() {
     const auto& failures = *lane.lane_set.progress.failures;
     const bool fails = failures.streak.predicts_failure(now_.wall - active.job->dispatch->started);
     runs.topics[&lane.lane_set] |= !fails;
-    const bool is_hung = !fails && is_limited(lane) && hangs(*active.job, lane);
+    const bool is_long = !fails && hangs(*active.job, lane);
+    auto& hung_job = runs.hung_job.try_emplace(lane.queue, number).first->second;
+    hung_job = is_long ? std::min(hung_job, number) : 0;
+    const bool is_hung = is_long && is_limited(lane);  // Any other job may be only prefetched.
     runs.queues[lane.queue] |= !fails && !is_hung;
     if (lane.in) runs.groups[lane.in] |= !fails && !is_hung;
     if (is_hung) runs.hanging.insert(number);

@@ -58,11 +58,13 @@ class QueueInspector final {
     std::map<const Queue*, std::uint64_t> failed_jobs;
     std::set<const Queue*> deadlocked;
     std::set<std::uint64_t> hanging;
+    std::map<const Queue*, std::uint64_t> hung_job;  // 0 unless all runs of the queue hang.
   };
 
   Runs& runs();
   bool hangs(const Job& job, const Lane& lane);
   TopicWait wait_behind(std::uint64_t job);
+  std::uint64_t hung_job_at_node_limit(const LaneSet& topic);
   TopicWait wait_for_any_slot(const LaneSet& topic, const AskWorkers& ask);
   std::set<const Queue*> deadlocked_queues();
   const ReroutedJobs::Entry* rerouted_job(const LaneSet& topic);

@@ -13,6 +13,8 @@ namespace {
 // If the consumers of a topic have different reasons, the first of these is the likeliest mistake.
 constexpr std::array<std::string_view, 6> kSkipsByRank{"drained", "suspended", "silent",
                                                        "limit",   "nodes",     "queues"};
+// The reasons after the first three may only describe workers that are meant for other jobs.
+constexpr int kSkipsOfOwnWorkers = 3;
 
 auto rank_of_skip(const Skip& skip) { return std::ranges::find(kSkipsByRank, skip.reason); }
 
@@ -69,15 +71,17 @@ Skip SkipReasons::of_unconsumed(const LaneSet& topic) const {
     first = std::move(skip);
     worker = window->key.node;
   }
-  if (!first.reason.empty()) {
+  if (!first.reason.empty())
     first.why = "worker " + nodes_.worker_name(worker) + " consumes " + name + ", but " + first.why;
-    return first;
-  }
+  if (rank_of_skip(first) < kSkipsByRank.begin() + kSkipsOfOwnWorkers) return first;
+
+  const auto* last = nodes_.last_worker_of(name, topic.queue->spec);
   const std::string nobody = "no node consumes " + name;
-  const auto* last = nodes_.last_worker_of(name);
-  if (last == nullptr) return {"no_worker", nobody};
-  return {"lost", nobody + "; its last worker, " + last->worker + ", has been gone since " +
-                      format_time(last->time)};
+  if (last == nullptr) return first.reason.empty() ? Skip{"no_worker", nobody} : first;
+  const std::string gone = last->worker + ", has been gone since " + format_time(last->time);
+  if (first.reason.empty()) return {"lost", nobody + "; its last worker, " + gone};
+  // A deploy with a wrong option looks the same as a lost worker, so both facts are named.
+  return {"lost", "the last worker for these jobs, " + gone + "; " + first.why};
 }
 
 std::string SkipReasons::why_at_limit(const LaneSet& topic) const {
