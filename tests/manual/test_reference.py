@@ -305,5 +305,6 @@ def test_each_exemption_of_the_simulator_has_its_sentence():
     source = re.sub(r'"\s+"', "", (ROOT / "tools/sim/checks/exemptions.h").read_text())
     sentences = re.findall(r'\{"[^"]+",\s+"([^"]+)"\}', source)
     assert len(sentences) == len(re.findall(r"(?m)^  k\w+,$", source)) > 0
-    page = " ".join((read("docs/guarantees.md") + read("docs/reference/status.md")).split())
+    names = ["guarantees.md", "reference/owners.md", "reference/status.md"]
+    page = " ".join(word for name in names for word in read(f"docs/{name}").split())
     assert [sentence for sentence in sentences if sentence not in page] == []
