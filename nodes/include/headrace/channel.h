@@ -2,7 +2,7 @@
 // `content-type` names their type.
 //
 // A channel is a constant that any thread may use. Each function blocks and fails like the function
-// of Node or Client that has the same name. See docs/reference/cpp-typed.md.
+// of Node or Client that has the same name. See docs/reference/cpp.md.
 #pragma once
 
 #include <memory>

@@ -7,7 +7,7 @@
 //     static Result<Image> decode(const ParamSet& params, BytesView payload);
 //   };
 //
-// Any thread may call these functions. See docs/reference/cpp-typed.md.
+// Any thread may call these functions. See docs/reference/cpp.md.
 #pragma once
 
 #include <cstring>

@@ -1,5 +1,5 @@
 // NdArray<T>: an array of numbers with a shape, which Python reads and writes as a numpy.ndarray.
-// The elements are in row-major order. See docs/reference/cpp-typed.md.
+// The elements are in row-major order. See docs/reference/cpp.md.
 //
 // An array owns its elements, or shares a buffer such as the payload of a received event. A copy of
 // a sharing array shares the same buffer. An array is not thread-safe while it is being changed.

@@ -89,7 +89,7 @@ struct NodeOptions {
   std::string listen{};
   std::vector<std::string> join{};  // Seeds: endpoints of nodes through which to join the cluster.
   // The name or ID of the replica set or node that stores this node's jobs. A node without a store
-  // may give an endpoint instead. Empty: the node chooses as docs/concepts.md describes.
+  // may give an endpoint instead. Empty: the node chooses, as in docs/reference/owners.md.
   std::string owner{};
   std::string cluster{"default"};             // Nodes with another cluster name are ignored.
   std::map<std::string, std::string> tags{};  // Labels that a queue's `nodes` option can select.

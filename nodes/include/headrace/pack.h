@@ -1,5 +1,5 @@
 // pack() and unpack() convert between C++ types and Values. The stored forms are those of Python's
-// tasks, which docs/reference/cpp-typed.md lists. All functions are pure.
+// tasks, which docs/reference/cpp.md lists. All functions are pure.
 //
 // headrace/description.h shows how to describe a struct. To give the values of an enum names, write
 // a function in the enum's own namespace:

@@ -2,7 +2,7 @@
 // of a Python task, so either language can add them and either language can run them.
 //
 // A task is a constant that any thread may use. Only result() and consume() block. See
-// docs/guides/cpp-and-python.md and docs/reference/cpp-typed.md.
+// docs/guides/cpp-and-python.md and docs/reference/cpp.md.
 #pragma once
 
 #include <exception>

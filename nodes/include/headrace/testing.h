@@ -1,5 +1,5 @@
 // Helpers for the tests of your own code, with any test framework. Unlike the rest of the library,
-// the constructors throw BadResult if they fail. See docs/reference/cpp-typed.md.
+// the constructors throw BadResult if they fail. See docs/reference/cpp.md.
 #pragma once
 
 #include <filesystem>

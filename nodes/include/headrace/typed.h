@@ -1,4 +1,4 @@
-// Typed tasks and typed events. See docs/guides/cpp-and-python.md and docs/reference/cpp-typed.md.
+// Typed tasks and typed events. See docs/guides/cpp-and-python.md and docs/reference/cpp.md.
 #pragma once
 
 #include "headrace/channel.h"

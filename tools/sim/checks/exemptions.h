@@ -1,8 +1,8 @@
 // The exemptions: all cases in which the simulator accepts a result that one of its checks forbids.
 //
-// Each exemption is a limit that docs/guarantees.md or docs/reference/status.md states. A check asks for an exemption only when
-// the check would fail, and only for work that the limit can affect. A run reports how often it has
-// used each exemption.
+// Each exemption is a limit that docs/guarantees.md, docs/reference/owners.md or
+// docs/reference/status.md states. A check asks for an exemption only when the check would fail,
+// and only for work that the limit can affect. A run reports how often it has used each exemption.
 #pragma once
 
 #include <array>

@@ -33,6 +33,7 @@ from .errors import UsageError, WorkerError
 from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
 from .foreground import Foreground
+from .key_checks import warn_of_several_stores, warn_of_short_retention
 from .launcher import Launcher
 from .leaves import LeafAdvice, show_stores_to_tasks, with_current_stores
 from .loading import load_app
@@ -48,7 +49,6 @@ from .service import Service
 from .signals import Signals, reset_signals
 from .streams import DroppedLines, abandon_blocked_streams, guard_streams
 from .supervisor import Supervisor
-from .key_checks import warn_of_several_stores, warn_of_short_retention
 
 
 def main(argv: list[str]) -> int:
