@@ -37,8 +37,9 @@ bool is_revoked_owner(const ParamSet& record, const PeerConfig& node) {
 BacklogService::State BacklogService::state() {
   job::JobOwner& owner = *parts_.owner;
   const auto counts = owner.counts();
-  State now{{}, counts.unfinished, counts.dispatched, owner.next_number(), {}, {}};
+  State now{{}, counts.unfinished, counts.dispatched, owner.next_number(), {}, {}, {}};
   now.failing_topics = parts_.failing_topics;
+  now.hanging_topics = parts_.hanging_topics;
   for (const auto& [name, spec] : owner.queues().all()) {
     if (const auto jobs = owner.queue(spec).unfinished; jobs > 0)
       now.queues.emplace_back(name, jobs);
@@ -83,6 +84,12 @@ void BacklogService::tell_backlog() {
       failing.emplace_back(ParamSet{{"topic", topic}, {"since", since}});
     backlog.set("failing", std::move(failing));
   }
+  if (!now.hanging_topics.empty()) {
+    Value::Array hanging;
+    for (const auto& [topic, after] : now.hanging_topics)
+      hanging.emplace_back(ParamSet{{"topic", topic}, {"after", std::int64_t{after.count()}}});
+    backlog.set("hanging", std::move(hanging));
+  }
   if (now.last_backup) backlog.set("backup", *now.last_backup);
   if (const auto& key = node_.config.credential_key)
     backlog.set("key", trust::to_base64(trust::bytes_of(*key)));
@@ -116,18 +123,23 @@ void BacklogService::describe_owners(std::map<NodeId, OwnerInfo>& all) const {
   }
 }
 
-std::map<std::string, WallTime> BacklogService::failing_topics_of(const SharedSettings& settings,
-                                                                  const NodeId& node) {
-  std::map<std::string, WallTime> topics;
-  const auto record = map_at(settings, std::string(kOwnerRecords) + node.hex());
-  for (const Value& entry : record.get<Value::Array>("failing").value_or(Value::Array{})) {
-    const auto fields = entry.as_map();
-    if (!fields) continue;
-    const auto topic = (*fields)->get<std::string>("topic");
-    if (const auto since = (*fields)->get<WallTime>("since"); topic && since)
-      topics[*topic] = *since;
-  }
-  return topics;
+void BacklogService::read_troubled_topics(const NodeId& node, StoreParts& parts) {
+  const auto record = map_at(parts.settings, std::string(kOwnerRecords) + node.hex());
+  const auto for_each_topic = [&](std::string_view list, const auto& use) {
+    for (const Value& entry : record.get<Value::Array>(list).value_or(Value::Array{})) {
+      const auto fields = entry.as_map();
+      if (!fields) continue;
+      if (const auto topic = (*fields)->get<std::string>("topic")) use(*topic, **fields);
+    }
+  };
+  for_each_topic("failing", [&](const std::string& topic, const ParamSet& fields) {
+    if (const auto since = fields.get<WallTime>("since")) parts.failing_topics[topic] = *since;
+  });
+  for_each_topic("hanging", [&](const std::string& topic, const ParamSet& fields) {
+    const auto after = fields.get<std::int64_t>("after");
+    if (after && *after >= 0 && Millis{*after} <= std::chrono::floor<Millis>(Nanos::max()))
+      parts.hanging_topics[topic] = Millis{*after};
+  });
 }
 
 std::string BacklogService::last_name_of(const SharedSettings& settings, const NodeId& node) {

@@ -18,9 +18,8 @@ class BacklogService final : public Service {
   void describe_owners(std::map<NodeId, OwnerInfo>& all) const;
   // The name in the record of `node`. Empty if there is none.
   static std::string last_name_of(const SharedSettings& settings, const NodeId& node);
-  // StoreParts::failing_topics, as the record of `node` has them.
-  static std::map<std::string, WallTime> failing_topics_of(const SharedSettings& settings,
-                                                           const NodeId& node);
+  // Fills in the failing and the hanging topics from the record of `node`, which is this store.
+  static void read_troubled_topics(const NodeId& node, StoreParts& parts);
 
  private:
   // The record can be outdated only if one of these values has changed.
@@ -29,6 +28,7 @@ class BacklogService final : public Service {
     std::uint64_t unfinished = 0, dispatched = 0, next_job = 0;
     std::optional<WallTime> last_backup;
     std::map<std::string, WallTime> failing_topics;
+    job::HangLimits hanging_topics;
 
     bool operator==(const State&) const = default;
   };

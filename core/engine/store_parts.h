@@ -12,6 +12,7 @@
 #include "core/engine/record_feed.h"
 #include "core/engine/store_generation.h"
 #include "core/engine/waiting_calls.h"
+#include "core/job/owner/views/queue_inspector.h"
 #include "core/router/call_router.h"
 
 namespace headrace {
@@ -37,6 +38,7 @@ struct StoreParts {
   // The topics whose runs have been unsuccessful since these times. The list is stored in the
   // owner's record, so that it survives a failover.
   std::map<std::string, WallTime> failing_topics{};
+  job::HangLimits hanging_topics{};  // Stored in the same way.
   // The offline stores whose name or address this store has, each with its probable name.
   std::map<NodeId, std::string> namesakes{};
 };

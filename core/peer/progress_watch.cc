@@ -58,10 +58,10 @@ ProgressWatch::ProgressWatch(NodeContext& node, CallRouter& router, const job::J
                              StoreParts* store)
     : node_(node), router_(router), intake_(intake), store_(store) {
   if (store == nullptr) return;
-  store->failing_topics = BacklogService::failing_topics_of(store->settings, node.config.id);
+  BacklogService::read_troubled_topics(node.config.id, *store);
   WorkerPoll workers(router, [this] { look_at_topics_at_ = node_.turn.mono; });
   topics_ = std::make_unique<TopicWatch>(*store->owner, node.turn, std::move(workers),
-                                         store->failing_topics);
+                                         store->failing_topics, store->hanging_topics);
 }
 
 ProgressWatch::~ProgressWatch() = default;

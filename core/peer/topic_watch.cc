@@ -14,13 +14,14 @@ constexpr Millis kAskAboutWaitAfter{3'000};  // A shorter wait is worth no call 
 constexpr std::size_t kReportedTopics = 3;   // For each queue and cause.
 constexpr Millis kConfirmsCause{500};        // A worker's answer can cause a second look at once.
 constexpr std::uint64_t kRunsOfAFailingTopic = 3;
-constexpr std::size_t kStoredFailingTopics = 16;
+constexpr std::size_t kStoredTopics = 16;  // Of the failing ones, and of the hanging ones.
 
 }  // namespace
 
 void TopicWatch::look(MonoTime now, bool restarts) {
   workers_.forget_old_answers(now);
   auto inspector = owner_.inspector(turn_);
+  inspector.inherit(hanging_);
   const auto& all = inspector.queues().lane_sets();
   if (!next_) has_due_jobs_ = false;
   auto at = all.lower_bound(std::exchange(next_, {}).value_or(job::LaneSetName{}));
@@ -49,6 +50,7 @@ void TopicWatch::look(MonoTime now, bool restarts) {
       progress.has_lost_job = false;
     }
   }
+  exceeded_limits_.merge(inspector.exceeded_limits());
   if (at == all.end()) return end_pass(inspector.queues(), now);
   next_ = at->first;
 }
@@ -187,6 +189,7 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
                       .topic = discards.topic});
   }
   list_failing_topics();
+  list_hanging_topics(queues);
 }
 
 // An entry keeps its first time, so that the stored list changes only when a topic comes or goes.
@@ -195,9 +198,29 @@ void TopicWatch::list_failing_topics() {
   const auto before = std::exchange(failing_, {});
   for (const call::WaitingWork& work : waits_) {
     if (work.cause != TopicCause::kUnsuccessful || work.age < kShortestStall) continue;
-    if (failing_.size() == kStoredFailingTopics) return;
+    if (failing_.size() == kStoredTopics) return;
     const auto known = before.find(work.topic);
     failing_.emplace(work.topic, known != before.end() ? known->second : turn_.wall - work.age);
+  }
+}
+
+// A new owner has seen no success, and sees none while the runs hang. So an entry stays until its
+// topic has succeeded here and no run of the topic hangs.
+void TopicWatch::list_hanging_topics(const job::Queues& queues) {
+  const auto exceeded = std::exchange(exceeded_limits_, {});
+  std::erase_if(hanging_, [&](const auto& entry) {
+    const auto has_success = [&](const job::Queue& queue) {
+      const auto figures = queue.figures.find(entry.first);
+      return figures != queue.figures.end() && figures->second.succeeded > 0;
+    };
+    return !exceeded.contains(entry.first) && std::ranges::any_of(queues.all(), has_success);
+  });
+  const auto is_stalled_by_hang = [](const call::WaitingWork& work) {
+    return work.cause == TopicCause::kHung && work.age >= kShortestStall;
+  };
+  if (std::ranges::none_of(waits_, is_stalled_by_hang)) return;
+  for (const auto& entry : exceeded) {
+    if (hanging_.size() < kStoredTopics) hanging_.insert(entry);
   }
 }
 

@@ -23,14 +23,15 @@ namespace headrace::progress {
 
 class TopicWatch final {
  public:
-  // `failing` is StoreParts::failing_topics. The watch continues those clocks, and keeps the list.
+  // `failing` and `hanging` are the lists in StoreParts. The watch continues and updates them.
   TopicWatch(job::JobOwner& owner, Turn& turn, WorkerPoll workers,
-             std::map<std::string, WallTime>& failing)
+             std::map<std::string, WallTime>& failing, job::HangLimits& hanging)
       : owner_(owner),
         turn_(turn),
         workers_(std::move(workers)),
         failing_(failing),
-        inherited_(failing) {}
+        inherited_(failing),
+        hanging_(hanging) {}
 
   // `now` leaves out the time for which the node stood still. With `restarts`, no wait counts.
   void look(MonoTime now, bool restarts);
@@ -66,6 +67,7 @@ class TopicWatch final {
   void look_at_runs(job::QueueInspector& inspector, const job::LaneSet& topic, MonoTime now);
   void keep(const job::LaneSet& topic, call::WaitingWork work, std::uint64_t job);
   void list_failing_topics();
+  void list_hanging_topics(const job::Queues& queues);
   void end_pass(const job::Queues& queues, MonoTime now);
   void name_job(Found& found);
 
@@ -74,6 +76,8 @@ class TopicWatch final {
   WorkerPoll workers_;
   std::map<std::string, WallTime>& failing_;
   std::map<std::string, WallTime> inherited_;  // Only for the first pass.
+  job::HangLimits& hanging_;
+  job::HangLimits exceeded_limits_;  // In this pass.
   std::optional<job::LaneSetName> next_;
   bool has_due_jobs_ = false;
   // By queue and cause, the longest wait first.

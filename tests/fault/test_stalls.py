@@ -317,14 +317,18 @@ def task_that_always_fails(farm):
     return anvil, cure
 
 
+def hang_after_quick_successes(node, count):
+    for job in node.jobs.add_many([{"topic": "frame"}] * 100):
+        job.result(PATIENCE)
+    node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * count)
+
+
 def slots_that_hang_on_a_lock(farm):
     anvil, unlocked = farm.ready_daemon("anvil"), threading.Event()
     time.sleep(5)  # The other cases start their processes now, and would slow the successes down.
     node = beside_a_healthy_task(farm, lambda job: job.params and unlocked.wait() and None)
     farm.callback(unlocked.set)
-    for job in node.jobs.add_many([{"topic": "frame"}] * 100):
-        job.result(PATIENCE)
-    node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * 5)
+    hang_after_quick_successes(node, 5)
     return anvil, lambda _: unlocked.set()
 
 
@@ -336,9 +340,7 @@ def run_that_hangs_at_the_limit_of_its_worker(farm):
         farm, lambda job: job.params and unlocked.wait() and None, tags={"headrace.limits": "gpu=1"}
     )
     farm.callback(unlocked.set)
-    for job in node.jobs.add_many([{"topic": "frame"}] * 100):
-        job.result(PATIENCE)
-    node.jobs.add_many([{"topic": "frame", "params": {"locks": True}}] * 2)
+    hang_after_quick_successes(node, 2)
     return anvil, lambda _: unlocked.set()
 
 
@@ -511,22 +513,36 @@ def check_long_runs_that_have_succeeded_before(farm):
     wait_for(stays_well, PATIENCE, interval=1)
 
 
-def check_failing_task_after_a_failover(farm):
+def check_trouble_after_a_failover(farm, cause, code, record, patience):
     hosts = {name: farm.ready_daemon(name) for name in ("anvil", "birch", "cedar")}
     farm.run("replicas create main anvil birch cedar", timeout=PATIENCE)
-    farm.run("queue set default backoff=1h")
-    node = farm.worker(lambda _: 1 // 0)
-    node.jobs.add_many([{"topic": "frame"}] * 3)
-    farm.expect(["jobs.failing"], PATIENCE)
-    wait_for(
-        lambda: "failing" in farm.run("settings list --prefix $owner."), PATIENCE, interval=0.5
-    )
+    cause()
+    farm.expect([code], patience)
+    wait_for(lambda: record in farm.run("settings list --prefix $owner."), PATIENCE, interval=0.5)
     (replicas,) = json.loads(farm.run("status --json", code=None))["replica_sets"]
     primary = hosts[replicas["primary"]]
     farm.daemons.remove(primary)
     primary.kill()
     wait_for(lambda: "replicas.degraded" in farm.troubles(), PATIENCE, interval=1)
-    wait_for(lambda: "jobs.failing" in farm.troubles(), PATIENCE, interval=1)
+    wait_for(lambda: code in farm.troubles(), PATIENCE, interval=1)
+
+
+def check_failing_task_after_a_failover(farm):
+    def cause():
+        farm.run("queue set default backoff=1h")
+        farm.worker(lambda _: 1 // 0).jobs.add_many([{"topic": "frame"}] * 3)
+
+    check_trouble_after_a_failover(farm, cause, "jobs.failing", "failing", PATIENCE)
+
+
+def check_hung_run_after_a_failover(farm):
+    def cause():
+        unlocked = threading.Event()
+        node = farm.worker(lambda job: job.params and unlocked.wait() and None, parallel=1)
+        farm.callback(unlocked.set)
+        hang_after_quick_successes(node, 3)
+
+    check_trouble_after_a_failover(farm, cause, "queue.stalled", "hanging", 300)
 
 
 def check_one_status_of_an_idle_store(farm):
@@ -588,6 +604,7 @@ CHECKS = {
     "slow_disk": check_slow_disk,
     "long_runs_that_have_succeeded_before": check_long_runs_that_have_succeeded_before,
     "failing_task_after_a_failover": check_failing_task_after_a_failover,
+    "hung_run_after_a_failover": check_hung_run_after_a_failover,
     "restarting_worker": check_restarting_worker,
     "paused_relay": check_paused_relay,
     "readiness_of_a_set": check_readiness_of_a_set,

@@ -207,7 +207,8 @@ class WorkChecker final : Finder {
     const auto spec = spec_of(queue);
     const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
     const auto length = queue.figures.queued + queue.figures.delayed - parents;
-    if (spec.drop_oldest || length < spec.max_length) return;
+    if (spec.drop_oldest) return note_drops(node, queue, length, spec.max_length);
+    if (length < spec.max_length) return;
     // A producer that adds a bulk of jobs keeps the queue full on purpose.
     const JobFigures& figures = queue.figures;
     const bool flows = figures.succeeded_last_hour > 0 && figures.unconsumed == 0 &&
@@ -219,6 +220,18 @@ class WorkChecker final : Finder {
             ", so it refuses new jobs there.",
         {{"To raise the limit", command("queue set " + shell_word(queue.name) +
                                         " max_length=" + std::to_string(2 * length))}});
+  }
+
+  // Dropping is what the queue was asked to do, so this is no trouble.
+  void note_drops(const SurveyedNode& node, const QueueInfo& queue, std::uint64_t length,
+                  std::uint64_t max_length) {
+    if (queue.figures.stopped == 0 || 2 * length < max_length) return;
+    add("queue.dropping", Severity::kOk, queue.name,
+        "Queue " + queue.name + " drops its oldest jobs at a length of " +
+            std::to_string(max_length) + ", and has " + std::to_string(length) + " at " +
+            node.member.name + ". Since the last restart, it has dropped or stopped " +
+            count_of(queue.figures.stopped, "job") + '.',
+        {{"To see its workers and limits", command("queue show " + shell_word(queue.name))}});
   }
 
   void check_schedule(const ScheduleInfo& schedule) {

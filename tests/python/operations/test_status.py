@@ -395,6 +395,15 @@ def test_a_full_queue_is_only_a_note_while_its_jobs_succeed_in_time(site):
     site.expect("queue.full", "queue.late")
 
 
+def test_a_queue_that_drops_its_oldest_jobs_is_a_note(site):
+    site.run("queue set default max_length=2 overflow=drop_oldest")
+    for _ in range(5):
+        site.add("frame")
+    status = site.wait(lambda status: "dropped or stopped 3 jobs" in str(status["notes"]))
+    assert [note["code"] for note in status["notes"]] == ["queue.dropping"]
+    assert not troubles(status)
+
+
 def test_the_remedy_for_a_daemon_that_was_started_by_hand_names_no_service(site):
     site.join("cedar").stop()
     trouble = site.expect("owner.offline")["owner.offline"]

@@ -123,23 +123,30 @@ TopicWait QueueInspector::wait_at_workers(const LaneSet& topic, const AskWorkers
 }
 
 // The figures also have the failed runs, which can only raise the limit.
+Nanos QueueInspector::hang_limit_of(std::string_view topic) const {
+  std::uint64_t successes = 0;
+  Micros longest{};
+  for (const Queue& queue : queues_.all()) {
+    const auto figures = queue.figures.find(topic);
+    if (figures == queue.figures.end()) continue;
+    successes += figures->second.succeeded;
+    longest = std::max(longest, figures->second.run.percentile(100));
+  }
+  const Nanos limit = kTimesTheLongestRun * longest;
+  if (successes >= kSuccessesOfAPattern) return limit;
+  if (inherited_limits_ == nullptr) return Nanos::max();
+  const auto inherited = inherited_limits_->find(topic);
+  return inherited == inherited_limits_->end() ? Nanos::max()
+                                               : std::max<Nanos>(limit, inherited->second);
+}
+
 bool QueueInspector::hangs(std::string_view topic, Nanos age) {
   if (age < kQuiet) return false;
   auto known = hangs_after_.find(topic);
-  if (known == hangs_after_.end()) {
-    std::uint64_t successes = 0;
-    Micros longest{};
-    for (const Queue& queue : queues_.all()) {
-      const auto figures = queue.figures.find(topic);
-      if (figures == queue.figures.end()) continue;
-      successes += figures->second.succeeded;
-      longest = std::max(longest, figures->second.run.percentile(100));
-    }
-    const bool has_pattern = successes >= kSuccessesOfAPattern;
-    known = hangs_after_.emplace(topic, has_pattern ? kTimesTheLongestRun * longest : Nanos::max())
-                .first;
-  }
-  return age >= known->second;
+  if (known == hangs_after_.end()) known = hangs_after_.emplace(topic, hang_limit_of(topic)).first;
+  if (age < known->second) return false;
+  exceeded_limits_.emplace(topic, std::chrono::ceil<Millis>(known->second));
+  return true;
 }
 
 bool QueueInspector::hangs(const Job& job, const Lane& lane) {

@@ -21,6 +21,9 @@ struct TopicWait {
   JobId hung_run{};       // A job that hangs at a consumer. It may belong to another owner.
 };
 
+// For each topic, the age from which a run counts as hung.
+using HangLimits = std::map<std::string, Millis, std::less<>>;
+
 class QueueInspector final {
  public:
   // Returns kBusyWorkers if one of these consumers has a run that excuses a wait for its slots, and
@@ -45,6 +48,9 @@ class QueueInspector final {
   TopicWait wait_at_workers(const LaneSet& topic, const AskWorkers& ask);
   // Whether a run without a time limit has lasted far longer than any success of its topic.
   bool hangs(std::string_view topic, Nanos age);
+  // These limits stand in for the successes that an earlier owner has seen. Must outlive this object.
+  void inherit(const HangLimits& limits) { inherited_limits_ = &limits; }
+  HangLimits& exceeded_limits() { return exceeded_limits_; }  // Those for which hangs() was true.
   bool has_run_that_may_succeed(const LaneSet& topic) { return runs().topics[&topic]; }
   // The groups that a failing job holds up, here or at another owner. By hash_of_key().
   std::set<std::uint32_t> failing_groups(const Queue& queue);
@@ -62,6 +68,7 @@ class QueueInspector final {
   };
 
   Runs& runs();
+  Nanos hang_limit_of(std::string_view topic) const;
   bool hangs(const Job& job, const Lane& lane);
   TopicWait wait_behind(std::uint64_t job);
   std::uint64_t hung_job_at_node_limit(const LaneSet& topic);
@@ -80,6 +87,8 @@ class QueueInspector final {
   const ReroutedJobs& rerouted_;
   const ReachabilityMonitor& reachability_;
   const Waits& waits_ = active_.waits();
+  const HangLimits* inherited_limits_ = nullptr;
+  HangLimits exceeded_limits_;
   // These are filled on demand.
   std::optional<Runs> runs_;
   std::map<std::string, Nanos, std::less<>> hangs_after_;  // By topic.
