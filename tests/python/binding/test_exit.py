@@ -45,7 +45,9 @@ entered.wait(20)
 """,
         tmp_path,
     )
-    assert (done.returncode, done.stdout, done.stderr) == (0, "stopped\n", "")
+    assert (done.returncode, done.stdout) == (0, "stopped\n")
+    [warning] = done.stderr.splitlines()
+    assert "has returned normally after it was told to stop (closing)" in warning
     done = run_script(HEAD + "print(node.jobs.find()[0].result)", tmp_path)
     assert (done.stdout, done.stderr) == ("in time\n", "")
 

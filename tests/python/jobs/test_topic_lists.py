@@ -22,7 +22,7 @@ def test_a_consumer_takes_the_listed_topics_and_patterns_in_the_order_of_their_j
 
     consumer.stop()
     wait_for(lambda: not owner.queues["default"].info().consumers)
-    assert owner.jobs.add("c.z").info().why == "no node consumes c.z"
+    assert owner.jobs.add("c.z").info().why.startswith("no node consumes c.z; its last worker, ")
 
 
 def test_lists_that_begin_alike_stay_apart(node):

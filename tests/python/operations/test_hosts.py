@@ -48,7 +48,7 @@ class Farm:
         return self.ask("job", "show", job_id)
 
     def is_held_by_drain(self, job_id):
-        return "drained host" in self.job(job_id)["why"]
+        return "is drained" in self.job(job_id)["why"]
 
     def succeeds(self, job_id):
         self.run("job", "wait", job_id, "--timeout", str(DEADLINE - 10))

@@ -16,7 +16,7 @@ from processes import run
 from scraping import ROOT, HttpDaemon, families, needs_promtool, promtool, samples
 from waiting import wait_for
 
-SERIES_OF_A_QUEUE = 43
+SERIES_OF_A_QUEUE = 44
 
 
 @pytest.fixture

@@ -74,7 +74,7 @@ def test_blocked_jobs_and_offline_owners_are_named_after_max_wait(site, owner):
         birch.kill()
     done = burst(site, owner, "--max-wait=1s")
     assert done.returncode == 1
-    assert "excluded by the `nodes` option of queue gpu" in done.stderr
+    assert "the `nodes` option of queue gpu excludes it" in done.stderr
     assert "the store birch is offline" in done.stderr
 
 

@@ -70,7 +70,7 @@ def test_a_worker_takes_only_its_tasks_from_its_queues(site, node):
         node.jobs.add("site.pid", queue=queue).result(DEADLINE)
     assert unknown.info().why == "no node consumes site.unknown"
     assert elsewhere.info().state == "QUEUED"
-    assert "serve only other queues" in elsewhere.info().why
+    assert "--queues option leaves out queue default" in elsewhere.info().why
 
 
 def test_a_joining_worker_follows_its_node(site, tmp_path):
