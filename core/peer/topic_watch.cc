@@ -166,7 +166,11 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
       } else if (found.work.age >= kAskAboutWaitAfter) {
         if (found.work.cause != TopicCause::kUnsuccessful)
           found.work.detail = owner_.statistics().why_oldest_waits(topic->second);
+        const bool is_first_read = !earlier_jobs_.contains({found.lane_set, found.work.cause});
         if (found.job != 0) name_job(found);
+        // This cause can be old when it is first found, and must not be reported without its error.
+        if (found.work.cause == TopicCause::kUnsuccessful && found.job != 0 && is_first_read)
+          continue;
       }
       waits_.push_back(std::move(found.work));
     }

@@ -91,6 +91,16 @@ bool StallFaults::follows_failures(const Machine& owner, const call::WaitingWork
   const auto& jobs = world_.ledger.jobs();
   const auto named =
       std::ranges::find_if(jobs, [&](const auto& one) { return one.id == work.job; });
+  // The three runs of a failing topic may belong to several jobs, and may be hand-backs.
+  if (work.cause == call::WaitingWork::Cause::kUnsuccessful && named != jobs.end()) {
+    std::size_t unsuccessful = 0;
+    for (const auto& job : jobs) {
+      if (job.plan.topic != work.topic || job.owner != named->owner || job.runs == 0) continue;
+      const bool has_succeeded = !job.ends.empty() && job.plan.end == JobEnd::Kind::kOk;
+      unsuccessful += job.runs - (has_succeeded ? 1 : 0);
+    }
+    return named->runs > 0 && unsuccessful >= 3;
+  }
   const unsigned failures = named != jobs.end() ? std::min(named->plan.fails, named->runs) : 0;
   if (failures == 0) return false;
   const MonoTime now = world_.events.now();
