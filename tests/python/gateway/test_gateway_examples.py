@@ -37,6 +37,7 @@ def test_the_node_example_exchanges_jobs_with_python(store, shop, link):
 
 
 @pytest.mark.regular
+@pytest.mark.online
 @pytest.mark.timeout(900)
 @languages()
 def test_an_example_works_with_the_installed_library(language, store, shop, link, tmp_path):
