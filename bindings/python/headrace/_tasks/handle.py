@@ -10,6 +10,7 @@ from .._headrace import Invalid, NotFound, Unreachable, _to_seconds
 from .._job_context import job_of_async_task
 from .._types import Seconds
 from .celery_names import missing_attribute
+from .jobs import FollowUpJob
 
 if TYPE_CHECKING:
     from .._reports import WorkflowCounts
@@ -36,7 +37,7 @@ class TaskHandle(Generic[R_co]):
         self._signature = signature
 
     def __repr__(self) -> str:
-        return f"<headrace.TaskHandle {self.id}>"
+        return f"<headrace.TaskHandle {self._job.id}>"
 
     if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
 
@@ -50,6 +51,7 @@ class TaskHandle(Generic[R_co]):
         A job that a task enqueues is dropped if another job holds its `unique` key at the task's
         end. No job then has this ID. With `now=True`, you get the ID of the key's holder instead.
         """
+        self._warn_of_unknown_duplicate()
         return self._job.id
 
     @property
@@ -58,6 +60,7 @@ class TaskHandle(Generic[R_co]):
 
         It is always `False` for a job that commits with a transaction or with another job.
         """
+        self._warn_of_unknown_duplicate()
         return self._job.existed
 
     def result(self, timeout: Seconds | None = None) -> R_co:
@@ -176,6 +179,10 @@ class TaskHandle(Generic[R_co]):
     async def aworkflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
         """The async form of `workflow_counts()`."""
         return await self._acontrol(self._job.workflow_counts, timeout)
+
+    def _warn_of_unknown_duplicate(self) -> None:
+        if isinstance(self._job, FollowUpJob):
+            self._job.warn_if_duplicate_is_possible()
 
     def _explain(self, error: NotFound) -> None:
         if self._job.existed:

@@ -130,14 +130,14 @@ class FollowUpRoute(Route):
             id = self._parent.add(topic, params, **options)
         except (Closed, Full) as error:
             raise _with_remedy(error, topic) from None
-        return FollowUpJob(self._find(id), self._parent)
+        return self._follow_up(id, topic, options)
 
     def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         try:
             ids = self._parent._add_many(_specs(topic, calls))
         except (Closed, Full) as error:
             raise _with_remedy(error, topic) from None
-        return [FollowUpJob(self._find(id), self._parent) for id in ids]
+        return [self._follow_up(id, topic, call[1]) for id, call in zip(ids, calls, strict=True)]
 
     async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         return self.add_many(topic, calls)
@@ -147,7 +147,10 @@ class FollowUpRoute(Route):
             id = self._parent.add_workflow(workflow)
         except (Closed, Full) as error:
             raise _with_remedy(error, workflow.job["topic"]) from None
-        return FollowUpJob(self._find(id), self._parent)
+        return self._follow_up(id, workflow.job["topic"], workflow.job)
+
+    def _follow_up(self, id: str, topic: str, options: Options) -> JobRef:
+        return FollowUpJob(self._find(id), self._parent, topic if options.get("unique") else None)
 
 
 def _with_remedy(error: Closed | Full, topic: str) -> Closed | Full:

@@ -49,7 +49,8 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
   if (holder && holder->id != job.id)
-    return refuse("job " + holder->id.hex() + " now holds its unique key");
+    return refuse("job " + holder->id.hex() +
+                  " now holds its unique key; if that job does the work, remove the failed job");
   NewJob copy = to_add_again(job);
   copy.not_before = job.extended->unreached_start;
   JobExtras& extras = copy.extras.edit();
