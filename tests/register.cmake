@@ -80,18 +80,18 @@ endfunction()
 
 # headrace_pytest_file(NAME FILE [options of headrace_add_test]): one file of pytest's cases. The file gets no entry if
 # its `pytestmark` has a marker that this build leaves out. Otherwise the entry fails unless some case runs.
-# In the optimized build, the cases with the marker `regular` form a second entry, NAME_regular. That entry gets
-# the label `online` if the file uses the marker `online`.
+# In the optimized build, the cases with the marker `regular` form a second entry, NAME_regular. The entry with
+# these cases gets the label `online` if the file uses the marker `online`.
 function(headrace_pytest_file name file)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(READ ${file} text)
   set(command ${HEADRACE_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+  set(online)
+  if(text MATCHES "mark\\.online")
+    set(online online)
+  endif()
   if(text MATCHES "mark\\.regular" AND NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)
-    set(labels regular)
-    if(text MATCHES "mark\\.online")
-      list(APPEND labels online)
-    endif()
-    headrace_add_test(${name}_regular COMMAND ${command} -m "regular and not long" ${ARGN} LABELS ${labels})
+    headrace_add_test(${name}_regular COMMAND ${command} -m "regular and not long" ${ARGN} LABELS regular ${online})
   endif()
   string(REGEX MATCH "\npytestmark = (\\[[^]]*\\]|[^\n]*\n)" marks "${text}")
   list(JOIN HEADRACE_MARKERS_LEFT_OUT "|" left_out)
@@ -100,6 +100,7 @@ function(headrace_pytest_file name file)
   endif()
   if(HEADRACE_SANITIZE)
     list(PREPEND command ${PROJECT_SOURCE_DIR}/tests/sanitized)
+    list(APPEND command LABELS ${online})  # This entry has the regular cases too.
   endif()
   headrace_add_test(${name} COMMAND ${command} ${ARGN})
 endfunction()
