@@ -209,7 +209,13 @@ bool JobTransfer::send_ids_to_set(Turn& turn) {
     const StayingIds ids{self_, set, {ids_.unfinished().begin(), ids_.unfinished().end()}};
     static_cast<void>(parts_.where.set_staying_ids(ids.hashes.empty() ? StayingIds{self_} : ids));
     standing_.ids_record = parts_.settings.table().top();
+    // The set asks the owners that this node's record names, even if this node owes no work.
+    const auto record = where().find_owed_work(self_, set);
+    const auto reads_record = [&](const NodeId& node) { return where().keeps_owed_order(node); };
+    const bool is_read =
+        record && reads_record(set) && std::ranges::all_of(where().hosts_of(set), reads_record);
     for (const AskedOwner& asked : where().asked_owners()) {
+      if (is_read && std::ranges::count(record->asked_owners, asked.owner) > 0) continue;
       const NodeId node = where().successor(asked.owner);
       if (owed_.is_owed() || node == self_ || node == set ||
           std::ranges::count(where().hosts_of(set), node) > 0)

@@ -166,6 +166,7 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
       } else if (found.work.age >= kAskAboutWaitAfter) {
         if (found.work.cause != TopicCause::kUnsuccessful)
           found.work.detail = owner_.statistics().why_oldest_waits(topic->second);
+        found.lane_set.priority = 0;  // The job of any priority can stand for the topic.
         const bool is_first_read = !earlier_jobs_.contains({found.lane_set, found.work.cause});
         if (found.job != 0) name_job(found);
         // This cause can be old when it is first found, and must not be reported without its error.

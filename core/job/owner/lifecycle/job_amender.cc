@@ -3,6 +3,25 @@
 #include <algorithm>
 
 namespace headrace::job {
+namespace {
+
+// Each priority of a topic has its own clock, and a change of priority must not restart that clock.
+void move_unsuccessful_runs(std::uint64_t job, TopicProgress& from, TopicProgress& to) {
+  const TopicProgress::Unsuccessful& old = from.failures->unsuccessful;
+  if (old.jobs.contains(job)) {
+    TopicProgress::Unsuccessful& clock = to.failures.edit().unsuccessful;
+    clock.runs = std::max(clock.runs, old.runs);
+    clock.age = std::max(clock.age, old.age);
+    if (clock.looked_at == kNever) {
+      clock.looked_at = old.looked_at;
+      clock.successes = old.successes;
+    }
+    to.note_unsuccessful(job);
+  }
+  from.on_job_left(job);
+}
+
+}  // namespace
 
 void JobAmender::amend(Turn& turn, call::ChangeJobs call, Amended done) {
   auto numbers = std::exchange(call.numbers, {});
@@ -60,11 +79,11 @@ void JobAmender::set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::
   for (const JobPtr& job : jobs) {
     if (job->priority == priority) continue;
     Lane& from = *left.emplace_back(&queues_.lane(job->lane));
-    from.lane_set.progress.on_job_left(job->number);
     if (!queues_.settled()) queues_.settle(from);
     waiting_.rerouted().return_to_lane(job->number);
     job->extended.edit().priority = job->priority = priority;
     Lane& to = queues_.admit(job->lane_name());
+    move_unsuccessful_runs(job->number, from.lane_set.progress, to.lane_set.progress);
     if (job->stored() && !std::exchange(to.stored, true))
       Journal::put_lane(turn, to.number, to.name());
     if (job->waits()) {
