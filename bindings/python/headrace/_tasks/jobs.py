@@ -5,7 +5,6 @@ from __future__ import annotations
 from time import monotonic
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Protocol
 
-from .. import _log
 from .._headrace import Invalid, JobHandle, RunningJob
 from .._job_context import running
 from .._types import Seconds
@@ -160,6 +159,8 @@ class FollowUpJob:
         topic = self._unique_topic
         if topic is None or topic in self._warned_topics:
             return
+        from .. import _log  # noqa: PLC0415 - logging is slow to import
+
         self._warned_topics.add(topic)
         _log.warning(
             "task.duplicate_unknown",
