@@ -17,6 +17,8 @@ from worker_site import DEADLINE, site  # noqa: F401
 
 APP = """
 import headrace
+
+pytestmark = pytest.mark.slow
 app = headrace.App("shop")
 
 @app.task(schedule="every 1s")
@@ -27,7 +29,6 @@ def mail() -> None: ...
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["anvil", "birch"])
 def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(site, name):
     address, database = reserved_endpoint(), site.folder / "shop.db"

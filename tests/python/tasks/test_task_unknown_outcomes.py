@@ -5,8 +5,9 @@ import pytest
 from processes import Daemon
 from waiting import wait_for
 
+pytestmark = pytest.mark.ci
 
-@pytest.mark.ci
+
 def test_a_batch_is_repeated_with_the_id_of_its_error(tmp_path):
     calls = [("a",), ("b",), ("c",)]
     with Daemon("--data", tmp_path) as store:
