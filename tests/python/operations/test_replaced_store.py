@@ -15,10 +15,10 @@ from status_output import troubles
 from waiting import wait_for
 from worker_site import DEADLINE, site  # noqa: F401
 
+pytestmark = pytest.mark.slow
+
 APP = """
 import headrace
-
-pytestmark = pytest.mark.slow
 app = headrace.App("shop")
 
 @app.task(schedule="every 1s")
