@@ -96,7 +96,10 @@ bool StallFaults::follows_failures(const Machine& owner, const call::WaitingWork
     std::size_t unsuccessful = 0;
     for (const auto& job : jobs) {
       if (job.plan.topic != work.topic || job.owner != named->owner || job.runs == 0) continue;
-      const bool has_succeeded = !job.ends.empty() && job.plan.end == JobEnd::Kind::kOk;
+      const bool has_succeeded = !job.ends.empty() && job.plan.end == JobEnd::Kind::kOk &&
+                                 job.plan.fails < job.plan.max_attempts;
+      // A success restarts the clock. But the report may predate the success of the named job.
+      if (has_succeeded && &job != &*named) continue;
       unsuccessful += job.runs - (has_succeeded ? 1 : 0);
     }
     return named->runs > 0 && unsuccessful >= 3;
