@@ -65,7 +65,8 @@ def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
                 "task.key_missing",
                 "job %s at %s has run without the ordering key that its task declares; only the "
                 "task's own enqueue applies key= and unique=, so a program that adds jobs by "
-                "their topic must pass these options, as in `headrace job add --key`",
+                "their topic must pass these options, as in `headrace job add --key`; ignore this "
+                "warning if the job was enqueued with using(key=None)",
                 job.id,
                 task.topic,
             )
@@ -132,11 +133,12 @@ def warn_of_short_retention(app: App, node: Node) -> None:
 def warn_of_several_stores(app: App, node: Node) -> None:
     """Call this after the app has declared its queues."""
     tasks = [one for one in app.tasks.values() if _declares(one, "key") or _declares(one, "unique")]
-    stores = sorted(one.name for one in node.members() if one.has_store and one.state == "alive")
-    if not tasks or len(stores) < 2:
+    if not tasks:
         return
     try:
-        if node.replicas.list():  # The hosts of a replica set store their new jobs in the set.
+        stores = sum(one.has_store and one.state == "alive" for one in node.members())
+        # The hosts of a replica set store their new jobs in the set.
+        if stores < 2 or node.replicas.list():
             return
         queues = _existing_queues(node)
     except Error:  # The role worker may not read these.
@@ -152,7 +154,7 @@ def warn_of_several_stores(app: App, node: Node) -> None:
             "the cluster has %d stores, and each store applies key= and unique= only to its own "
             "jobs, so two jobs of %s with one key can run at the same time; enqueue at one store, "
             "or use a queue with scope='cluster'",
-            len(stores),
+            stores,
             local[0] if len(local) == 1 else f"{local[0]} (and of {len(local) - 1} more)",
         )
 
