@@ -260,9 +260,10 @@ Window* Dispatcher::best(const Lane& lane) {
   return best;
 }
 
-// Returns a window that is not reserved and has a free slot, or else `reserved`. Returns null while
-// such a window has not given credit yet.
+// Returns the next in the serving order of the windows that are not reserved and have a free slot, or
+// else `reserved`. Returns null while no such window has given credit yet.
 Window* Dispatcher::instead_of(Window& reserved, const ReadySet& ready_set, const Lane& lane) {
+  Window* next = nullptr;
   bool expects_credit = false;
   for (const ReadySet* each : lane.lane_set.ready_sets) {
     if (each->closed) continue;
@@ -272,11 +273,15 @@ Window* Dispatcher::instead_of(Window& reserved, const ReadySet& ready_set, cons
           window->crowded_until != MonoTime{} || window->consumer->held() >= window->slots ||
           window->room() == 0)
         continue;
-      if (window->free) return window;
-      expects_credit = true;
-      ask_idle(takers);
+      if (!window->free) {
+        expects_credit = true;
+        ask_idle(takers);
+      } else if (next == nullptr || window->order < next->order) {
+        next = window;
+      }
     }
   }
+  if (next != nullptr) return next;
   const bool waits = expects_credit && takers_.at(ready_set.number).deferrals < kMostDeferrals;
   return waits ? nullptr : &reserved;
 }

@@ -100,8 +100,14 @@ def test_a_process_with_a_place_takes_ordinary_jobs_last_and_the_limit_is_named(
         site.started(name)
         return job
 
+    def next_index():
+        return client.jobs.add("site.fit").result(DEADLINE)[2]
+
     wait_for(lambda: len(client.queues["default"].info().consumers) == 6, DEADLINE)
-    assert {client.jobs.add("site.fit").result(DEADLINE)[2] for _ in range(6)} == {1, 2}
+    # An owner waits only briefly for the first credit of a process.
+    indexes = set()
+    wait_for(lambda: indexes.add(next_index()) or indexes >= {1, 2}, DEADLINE)
+    assert {next_index() for _ in range(6)} == {1, 2}
     hold("one")
     hold("two")
     limited = hold("limited", queue="big")
