@@ -157,6 +157,7 @@ void TopicWatch::keep(const job::LaneSet& topic, call::WaitingWork work, std::ui
 void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
   waits_.clear();
   earlier_jobs_ = std::exchange(jobs_, {});
+  list_failing_topics();
   for (auto& [key, longest] : std::exchange(found_, {})) {
     for (Found& found : longest) {
       const auto topic = queues.lane_sets().find(found.lane_set);
@@ -193,7 +194,6 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
                       .age = discards.streak.age(),
                       .topic = discards.topic});
   }
-  list_failing_topics();
   list_hanging_topics(queues);
 }
 
@@ -201,11 +201,14 @@ void TopicWatch::end_pass(const job::Queues& queues, MonoTime now) {
 void TopicWatch::list_failing_topics() {
   inherited_.clear();
   const auto before = std::exchange(failing_, {});
-  for (const call::WaitingWork& work : waits_) {
-    if (work.cause != TopicCause::kUnsuccessful || work.age < kShortestStall) continue;
-    if (failing_.size() == kStoredTopics) return;
-    const auto known = before.find(work.topic);
-    failing_.emplace(work.topic, known != before.end() ? known->second : turn_.wall - work.age);
+  for (const auto& [key, longest] : found_) {
+    if (key.second != TopicCause::kUnsuccessful) continue;
+    for (const Found& found : longest) {
+      const call::WaitingWork& work = found.work;
+      if (work.age < kShortestStall || failing_.size() == kStoredTopics) continue;
+      const auto known = before.find(work.topic);
+      failing_.emplace(work.topic, known != before.end() ? known->second : turn_.wall - work.age);
+    }
   }
 }
 

@@ -360,6 +360,11 @@ TEST_CASE("The clock of a failing task goes on after the owner's restart") {
     if (ended < worker.started.size()) w.finish(worker, ended++, failed_run());
   }
   REQUIRE(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+  // An owner that ends again during its first passes must leave the clock to its successor.
+  if (const Millis short_life{GENERATE(0, 300, 700, 1'100, 1'500, 2'100)}; short_life > 0s) {
+    REQUIRE(w.restart(w.owner));
+    w.advance(short_life);
+  }
   w.start_again(w.owner);
   w.advance(1s);
   CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
