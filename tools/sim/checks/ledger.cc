@@ -248,6 +248,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
       }
     }
     if (tracked.in_hand == token) tracked.in_hand.reset();
+    tracked.ran_as = ++moments_;
     const auto end = ends_.find(token);
     if (end == ends_.end()) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
@@ -272,6 +273,7 @@ void Ledger::run_started(const job::HeldJob& held) {
   }
   Tracked& tracked = job(tag);
   ++tracked.runs;
+  tracked.ran_as = ++moments_;
   evaluated({Check::kWhole});
   if (held.payload != payload_of(tracked.plan) || held.topic != tracked.plan.topic) {
     broken(Check::kWhole, named(tag) + " arrived with another payload or topic");

@@ -109,6 +109,7 @@ class Ledger final {
     std::set<wire::Token> ends;  // accepted completions that end it
     std::optional<wire::Token> in_hand;
     std::uint64_t asked_as = 0, added_as = UINT64_MAX;  // first, among all such moments
+    std::uint64_t ran_as = 0;  // When its last run began, or when the run's end was accepted.
     bool handed_over = false;
     std::set<std::pair<MachineNumber, job::ConsumerNumber>> refused_by{};
   };
@@ -129,6 +130,7 @@ class Ledger final {
   Tracked& track(JobPlan plan);
   Tracked& job(Tag tag) { return jobs_.at(tag - 1); }
   std::vector<Tracked>& jobs() { return jobs_; }
+  std::uint64_t moment() const { return moments_; }
 
   // Calls of a program.
   void asked(Tag tag, MachineNumber machine);

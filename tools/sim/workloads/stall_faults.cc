@@ -85,25 +85,37 @@ void StallFaults::end(Standstill kind) {
   set(kind, false);
 }
 
+// Counts the runs of the topic's jobs since its last success, including hand-backs. A report may
+// predate a success since the previous look, so only an earlier success restarts the count.
+std::size_t StallFaults::unsuccessful_runs(const Ledger::Tracked& named) const {
+  const auto is_of_topic = [&](const Ledger::Tracked& job) {
+    return job.plan.topic == named.plan.topic && job.owner == named.owner && job.runs > 0;
+  };
+  const auto has_succeeded = [](const Ledger::Tracked& job) {
+    return !job.ends.empty() && job.plan.end == JobEnd::Kind::kOk &&
+           job.plan.fails < job.plan.max_attempts;
+  };
+  std::uint64_t last_success = 0;
+  for (const auto& job : world_.ledger.jobs()) {
+    if (is_of_topic(job) && has_succeeded(job) && job.ran_as <= previous_look_)
+      last_success = std::max(last_success, job.ran_as);
+  }
+  std::size_t runs = 0;
+  for (const auto& job : world_.ledger.jobs()) {
+    if (is_of_topic(job) && (job.in_hand || job.ran_as > last_success))
+      runs += job.runs - (has_succeeded(job) ? 1 : 0);
+  }
+  return runs;
+}
+
 // Repeated failures are a fault in any scenario. The stall must name a job that has failed. One
 // failure is enough only if the same stall has named another such job before.
 bool StallFaults::follows_failures(const Machine& owner, const call::WaitingWork& work) {
   const auto& jobs = world_.ledger.jobs();
   const auto named =
       std::ranges::find_if(jobs, [&](const auto& one) { return one.id == work.job; });
-  // The three runs of a failing topic may belong to several jobs, and may be hand-backs.
-  if (work.cause == call::WaitingWork::Cause::kUnsuccessful && named != jobs.end()) {
-    std::size_t unsuccessful = 0;
-    for (const auto& job : jobs) {
-      if (job.plan.topic != work.topic || job.owner != named->owner || job.runs == 0) continue;
-      const bool has_succeeded = !job.ends.empty() && job.plan.end == JobEnd::Kind::kOk &&
-                                 job.plan.fails < job.plan.max_attempts;
-      // A success restarts the clock. But the report may predate the success of the named job.
-      if (has_succeeded && &job != &*named) continue;
-      unsuccessful += job.runs - (has_succeeded ? 1 : 0);
-    }
-    return named->runs > 0 && unsuccessful >= 3;
-  }
+  if (work.cause == call::WaitingWork::Cause::kUnsuccessful && named != jobs.end())
+    return named->runs > 0 && unsuccessful_runs(*named) >= 3;
   const unsigned failures = named != jobs.end() ? std::min(named->plan.fails, named->runs) : 0;
   if (failures == 0) return false;
   const MonoTime now = world_.events.now();
@@ -144,6 +156,7 @@ void StallFaults::look() {
       world_.ledger.broken(Check::kStalls, "a false alarm: " + progress::describe(stall, name));
     }
   }
+  previous_look_ = world_.ledger.moment();
 }
 
 }  // namespace headrace::sim

@@ -34,6 +34,7 @@ class StallFaults final {
   void set(Standstill kind, bool on);
   void end(Standstill kind);
   void look();
+  std::size_t unsuccessful_runs(const Ledger::Tracked& named) const;
   bool follows_failures(const Machine& owner, const call::WaitingWork& work);
 
   Surroundings world_;
@@ -43,6 +44,7 @@ class StallFaults final {
   Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.
   std::set<progress::Part> reported_;       // The parts that have stalled during `current_`.
   std::set<call::WaitingWork::Cause> seen_;
+  std::uint64_t previous_look_ = 0;  // A moment of the ledger.
   // By owner and topic, the failing jobs that a stall has named, and when it last named each.
   std::map<std::pair<MachineNumber, std::string>, std::map<Tag, MonoTime>> blamed_;
 };
