@@ -80,6 +80,9 @@ void bind_supervised_node(py::module_& module) {
     return span == Millis::max() ? std::numeric_limits<double>::infinity()
                                  : std::chrono::duration<double>(span).count();
   });
+  module.def("_matches", [](const std::string& pattern, const std::string& topic) {
+    return take(TopicPattern::parse(pattern)).matches(take(Topic::parse(topic)));
+  });
   module.def("_parse_size",
              [](py::handle size) { return take(parse_size(to_text(size, "size"))); });
   module.def("_complete_address", [](py::handle address) {

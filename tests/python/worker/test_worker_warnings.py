@@ -2,7 +2,7 @@
 
 import headrace
 import pytest
-from headrace._worker import cpu_quota, options
+from headrace._worker import cpu_quota, key_checks, options
 from waiting import wait_for
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
@@ -152,6 +152,26 @@ def test_a_worker_warns_where_the_keys_of_a_task_do_not_hold(site):
     site.start("--data=other", *LOOPBACK, f"--join={worker.ready['listen']}", app="lab")
     [line] = logged(site, "task.keys_per_store")
     assert "2 stores" in line and "two jobs of local with" in line
+
+
+@pytest.mark.slow
+def test_a_replica_set_counts_as_one_store(tmp_path, caplog):
+    app = headrace.App("lab")
+    app.task(lambda: None, name="book", key="ledger")
+
+    def warnings_with(members):
+        wait_for(lambda: len(host.members()) == members, DEADLINE)
+        caplog.clear()
+        key_checks.warn_of_several_stores(app, host)
+        return [line for line in caplog.messages if "key= and unique=" in line]
+
+    with headrace.Node(name="host", data=tmp_path / "host") as host:
+        host.replicas.create("main", ["host"])
+        members = len(host.members())
+        assert warnings_with(members) == []
+        with headrace.Node(data=tmp_path / "other", join=host.endpoint):
+            [line] = warnings_with(members + 1)
+        assert "2 stores" in line
 
 
 CARELESS = """

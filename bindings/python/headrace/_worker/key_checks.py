@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from .. import _log
-from .._headrace import Error, Invalid, Node, RunningJob, _to_seconds
+from .._headrace import Error, Invalid, Node, RunningJob, _matches, _to_seconds
 from .._tasks.app import App, Task
 from .._tasks.queues import Queues, _existing_queues
 
@@ -136,9 +136,7 @@ def warn_of_several_stores(app: App, node: Node) -> None:
     if not tasks:
         return
     try:
-        stores = sum(one.has_store and one.state == "alive" for one in node.members())
-        # The hosts of a replica set store their new jobs in the set.
-        if stores < 2 or node.replicas.list():
+        if (stores := _count_stores(node)) < 2:
             return
         queues = _existing_queues(node)
     except Error:  # The role worker may not read these.
@@ -159,6 +157,16 @@ def warn_of_several_stores(app: App, node: Node) -> None:
         )
 
 
+def _count_stores(node: Node) -> int:
+    """A replica set counts as one store, because its hosts store their new jobs in the set."""
+    stores = {one.id for one in node.members() if one.has_store and one.state == "alive"}
+    if len(stores) > 1:
+        for replica_set in node.replicas.list():
+            stores -= {host.id for host in replica_set.hosts}
+            stores.add(replica_set.id)
+    return len(stores)
+
+
 def _queues_for(task: Task[Any, Any], queues: Queues) -> list[str]:
     """Returns the task's queue, or else the queues among which the owner chooses."""
     if declared := task.options.get("queue"):
@@ -169,13 +177,6 @@ def _queues_for(task: Task[Any, Any], queues: Queues) -> list[str]:
         if any(_matches(pattern, task.topic) for pattern in queue.get("topics") or ())
     ]
     return matching or ["default"]
-
-
-def _matches(pattern: str, topic: str) -> bool:
-    for wanted, word in itertools.zip_longest(pattern.split("."), topic.split(".")):
-        if word is None or wanted not in (word, "*"):
-            return word is not None and wanted == ">"
-    return True
 
 
 def _forgets_within(window: float, queue: Mapping[str, Any]) -> bool:
