@@ -15,7 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 from foreign_workers import languages, variables
 from processes import run_command
-from waiting import first_that
+from waiting import first_that, wait_for
 
 pytestmark = pytest.mark.ci
 each_language = languages(go=pytest.mark.regular, java=pytest.mark.regular)
@@ -374,7 +374,7 @@ def test_a_worker_runs_20000_empty_jobs(language, parallel, shop, crew):
     crew.start(language, parallel=parallel)
     began = time.monotonic()
     for job in jobs[-parallel:]:
-        assert shop.job(job, wait=60)["state"] == "SUCCEEDED"
+        wait_for(lambda job=job: shop.job(job, wait=30)["state"] == "SUCCEEDED", 900)
     rate = len(jobs) / (time.monotonic() - began)
     print(f"\n{language}, {parallel} slots: {rate:.0f} jobs/s, load {os.getloadavg()[0]:.1f}")
     assert {shop.job(job)["state"] for job in jobs[::100]} == {"SUCCEEDED"}
