@@ -43,9 +43,10 @@ class FaultyLink:
         self.cut([one for one in self._sockets if one is not self._listener])
 
     def _socket(self):
-        self._sockets.append(made := socket.socket())
+        made = socket.socket()
         made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)  # A slow link holds little.
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._sockets.append(made)  # From here on, redirect() may close the socket.
         return made
 
     def _accept(self):

@@ -9,7 +9,7 @@ import pytest
 from gateways import Gateway, add_token
 from processes import Daemon, reserved_endpoint, run
 from replica_sets import Cluster
-from waiting import wait_for
+from waiting import first_that, wait_for
 
 JOB = {"topic": "pay", "payload": "100 EUR to Ada", "delay": "10m", "params": {"a": 1, "b": 2}}
 BODIES = {
@@ -95,11 +95,15 @@ def test_a_key_waits_for_its_store_at_old_and_new_gateways(stores):
     for caller in callers:
         await_move(caller)
         assert charge(caller) in (503, 504)
-    with used.open(
-        "/v1/jobs", {"topic": "a"}, headers={"Idempotency-Key": "a"}, status=503
-    ) as refused:
-        assert "store first" in json.load(refused.response)["error"]["message"]
-        assert refused.response.headers["Retry-After"] == "1"
+
+    def refusal():
+        key = {"Idempotency-Key": "a"}
+        with used.open("/v1/jobs", {"topic": "a"}, headers=key, status=503) as refused:
+            assert refused.response.headers["Retry-After"] == "1"
+            return json.load(refused.response)["error"]["message"]
+
+    # The gateway names the store only after its next probe has noticed the loss.
+    first_that(lambda message: "store first" in message, refusal)
     stores.start("first")
     for caller in callers:
         wait_for(lambda caller=caller: charge(caller) == 200)

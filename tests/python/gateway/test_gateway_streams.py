@@ -85,15 +85,15 @@ def test_a_new_stream_takes_over_the_slots_and_the_stops_of_runs(shop, client):
 
 @pytest.mark.slow
 def test_only_a_stream_that_promised_heartbeats_is_closed_without_them(shop):
+    began = time.monotonic()  # The gateway counts its 9 s from the opening of the stream.
     with (
         shop.work("idle.silent", heartbeats=True) as silent,
         shop.work("idle.alive", heartbeats=True) as alive,
         shop.work("idle.old") as old,
     ):
-        began = time.monotonic()
         while silent.line():
             assert "stream_closed" not in beat(shop, alive)
-        assert time.monotonic() - began > 8
+        assert time.monotonic() - began > 8.9
         assert beat(shop, silent)["stream_closed"]
         assert "stream_closed" not in beat(shop, alive) | beat(shop, old)
 

@@ -1,10 +1,12 @@
 """--limit holds for all processes of a worker together, and each process knows its index."""
 
+import itertools
+
 import headrace
 import pytest
 from headrace._worker.queue_limits import limits_tag
 from processes import Daemon
-from waiting import wait_for
+from waiting import first_that, wait_for
 from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixtures are arguments
@@ -94,6 +96,7 @@ def test_a_wrong_limit_is_refused(site, limit):
 
 def test_a_process_with_a_place_takes_ordinary_jobs_last_and_the_limit_is_named(site):
     _, client = site.back_end("--processes=3", "--threads=1", "--limit=big=1", app="lab:app")
+    pids, held, numbers = {}, [], itertools.count()
 
     def hold(name, **options):
         job = client.jobs.add("site.hold", {"name": name}, **options)
@@ -101,15 +104,24 @@ def test_a_process_with_a_place_takes_ordinary_jobs_last_and_the_limit_is_named(
         return job
 
     def next_index():
-        return client.jobs.add("site.fit").result(DEADLINE)[2]
+        *_, index, pid = client.jobs.add("site.fit").result(DEADLINE)
+        pids[index] = pid
+        return index
+
+    def hold_process_without_place():
+        job = hold(name := f"ordinary{next(numbers)}")
+        if site.started(name) in (pids[1], pids[2]):
+            held.append(name)
+            return True
+        site.release(name)
+        job.result(DEADLINE)
+        return False
 
     wait_for(lambda: len(client.queues["default"].info().consumers) == 6, DEADLINE)
-    # An owner waits only briefly for the first credit of a process.
-    indexes = set()
-    wait_for(lambda: indexes.add(next_index()) or indexes >= {1, 2}, DEADLINE)
-    assert {next_index() for _ in range(6)} == {1, 2}
-    hold("one")
-    hold("two")
+    # An owner waits only briefly for the credit of a process, so a delayed process misses its turn.
+    first_that(lambda seen: seen == {1, 2}, lambda: {next_index() for _ in range(6)}, DEADLINE)
+    for _ in range(2):
+        wait_for(hold_process_without_place, DEADLINE)
     limited = hold("limited", queue="big")
     second = client.jobs.add("site.fit", queue="big")
     wait_for(lambda: "queue big is at the --limit of worker" in second.info().why, DEADLINE)
@@ -119,5 +131,5 @@ def test_a_process_with_a_place_takes_ordinary_jobs_last_and_the_limit_is_named(
     hold("three")  # No other process has a free thread.
     reasons = [one.reason for one in client.queues["big"].info().consumers]
     assert sorted(reasons) == ["", "", "limit", "limit", "limit", "limit"]
-    for name in "one", "two", "three":
+    for name in *held, "three":
         site.release(name)

@@ -50,6 +50,7 @@ async def wait(work: str, name: str = "doomed") -> int:
     if work == "thread":
         await asyncio.to_thread(lambda: (os.system(f"sh start {name}"), time.sleep(200)))
     program = await asyncio.create_subprocess_shell(f"echo $$ >>{name}; exec sleep 200")
+    open("awaited", "w").close()
     try:
         return await program.wait()
     finally:
@@ -108,6 +109,8 @@ def test_a_stopped_async_task_holds_its_key_until_its_program_ends(site):
     _, client = site.back_end(app="programs:app")
     job = client.jobs.add("site.wait", {"work": "program"}, key="rig")
     program = site.started("doomed")
+    # asyncio kills the program if the stop arrives inside create_subprocess_shell().
+    wait_for((site.folder / "awaited").exists, DEADLINE)
     following = client.jobs.add("site.leave", {"name": "spared"}, key="rig")
     job.stop()
     with pytest.raises(headrace.Timeout):
