@@ -125,8 +125,13 @@ def check_trouble_after_a_failover(farm, cause, code, record, patience):
     cause()
     farm.expect([code], patience)
     wait_for(lambda: record in farm.run("settings list --prefix $owner."), PATIENCE, interval=0.5)
-    (replicas,) = json.loads(farm.run("status --json", code=None))["replica_sets"]
-    primary = hosts[replicas["primary"]]
+
+    def name_of_primary():
+        status = json.loads(farm.run("status --json", code=None))
+        (replicas,) = status.get("replica_sets") or [{}]
+        return replicas.get("primary")
+
+    primary = hosts[wait_for(name_of_primary, PATIENCE, interval=0.5)]
     farm.daemons.remove(primary)
     primary.kill()
     wait_for(lambda: "replicas.degraded" in farm.troubles(), PATIENCE, interval=1)

@@ -74,4 +74,6 @@ def test_a_store_without_a_volume_warns(tmp_path: Path, file_system: str) -> Non
     container = "unshare", "--mount", "--pid", "--fork", "sh", "-ec", script, tmp_path
     with Process([*container, *daemon]) as process:
         process.wait_for_log("store.created")
+        if file_system == "overlay":  # Another thread writes the warning.
+            process.wait_for_log("store.not_on_volume")
         assert ("store.not_on_volume" in process.log()) == (file_system == "overlay")

@@ -568,7 +568,8 @@ def test_a_needless_force_asks_at_a_terminal_and_warns_a_script(owners):
     assert "the home a is online" in reply_at_terminal("n", *words.split(), *at(a), code=1)
     assert queue.info().home == "a"
     assert "a move without --force" in say(a, words).stderr
-    assert ask(owners.all[1], "queue show work")["home"] == "b"
+    # The first store to answer names the home, and c may not have heard of the move yet.
+    wait_for(lambda: ask(owners.all[1], "queue show work")["home"] == "b")
 
 
 # --- What can't be, and the shell.

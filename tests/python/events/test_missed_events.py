@@ -22,7 +22,7 @@ def test_an_unread_subscription_warns_once_unless_it_has_options(node, caplog, o
     def has_dropped():
         for _ in range(20):
             node.publish("frame", payload=PAYLOAD)
-        return subscription.dropped > 30
+        return subscription.dropped > 30 and len(coded(caplog, CODE)) >= warnings
 
     wait_for(has_dropped)
     node.close()

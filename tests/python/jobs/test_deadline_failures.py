@@ -83,7 +83,8 @@ def test_a_handler_that_ignores_its_deadline_is_named_with_the_command_that_kill
             job = client.jobs.add("shop.hang", {"seconds": 3600}, deadline=4)
             command = f"headrace job stop {job.id} --kill-after 0"
             worker.wait_for_log(command)
-            status = run("status", "--json", "--max-wait", "5s", *node, code=None).stdout
+            limits = "--max-wait", "5s", "--timeout", "20s"
+            status = run("status", "--json", *limits, *node, code=None).stdout
             (stuck,) = (x for x in json.loads(status)["troubles"] if x["code"] == "worker.stuck")
             assert f"job stop {job.id} --kill-after 0" in json.dumps(stuck)
             assert job.info().state == "ACTIVE"

@@ -110,10 +110,15 @@ async def finishes_during_the_drain():
     ],
 )
 def test_an_async_handler_causes_the_same_warning(tmp_path, caplog, work, drain, warnings):
+    def await_warnings(_):
+        """Blocks the loop, because a close without a drain waits only 0.3 s for the log."""
+        wait_for(lambda: len(coded(caplog, CODE)) >= warnings)
+
     async def main():
         began = asyncio.Event()
 
         async def handler(_):
+            asyncio.current_task().add_done_callback(await_warnings)
             began.set()
             await work()
 

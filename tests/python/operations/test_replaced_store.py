@@ -36,7 +36,8 @@ def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(si
     database.touch()
 
     def status():
-        return json.loads(run("status", "--json", "--node", address, code=None).stdout)
+        done = run("status", "--json", "--timeout", "20s", "--node", address, code=None)
+        return json.loads(done.stdout)
 
     def has_run(topic):
         with headrace.connect(address) as client:

@@ -84,9 +84,9 @@ def test_removing_the_last_intact_replica_asks_at_a_terminal(cluster: Cluster) -
     assert "last intact replica" in reply_at_terminal(
         "n", *command, code=1, env=cluster.environment
     )
-    assert len(cluster.info()["hosts"]) == 3
+    cluster.wait(lambda info: len(info["hosts"]) == 3)
     assert "last intact replica" in cluster.run(*command).stderr
-    assert len(cluster.info()["hosts"]) == 2
+    cluster.wait(lambda info: len(info["hosts"]) == 2)
 
 
 @pytest.mark.ci
