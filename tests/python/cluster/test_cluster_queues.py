@@ -422,6 +422,17 @@ def test_unique_keys_go_with_a_move_also_those_of_jobs_that_have_ended(owners):
     assert (again[0].result(DEADLINE), again[0].info().owner) == (1, a.id)
 
 
+def test_the_retry_of_a_job_with_a_window_runs_after_a_move(owners):
+    a, _, c = owners.all
+    queue = owners.queue()
+    a.consume("work.a", lambda job: 1 // bool(job.info().retry_of))
+    failed = a.jobs.add("work.a", unique="u", unique_for=3600, max_attempts=1)
+    wait_for(lambda: failed.info().state == "GIVEN_UP")
+    queue.move("c", timeout=DEADLINE)
+    copy = a.jobs.retry(failed.id)
+    assert (copy.result(DEADLINE), copy.info().owner) == (1, c.id)
+
+
 def test_a_move_lets_running_jobs_end_begins_none_and_goes_on_without_its_caller(owners):
     a, b, c = owners.all
     queue = owners.queue(concurrency=2)

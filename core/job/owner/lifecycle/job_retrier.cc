@@ -61,7 +61,10 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   if (extras.unique_for != Millis{}) {
     // The copy takes over the rest of the window, so that a duplicate add returns the copy. If the
     // key has gone to another owner, that owner would drop a copy with the key as a duplicate.
-    const bool is_here = holder || (!succeeded && extras.unique_after == UniqueAfter::kSuccess);
+    // A queue's former home still has the keys that it has sent to the new home.
+    const Queue& queue = queues_.of(queues_.table()->of(job.topic, extras.queue));
+    const bool is_here = holder ? !queue.spec.cluster || queue.halted.empty()
+                                : !succeeded && extras.unique_after == UniqueAfter::kSuccess;
     extras.unique_for = is_here ? key_is_held_for(job, now.wall) : Millis{};
     if (extras.unique_for == Millis{}) {
       extras.unique.clear();
