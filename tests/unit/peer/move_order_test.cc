@@ -335,4 +335,20 @@ TEST_CASE("A hand-over that is given up takes its queue back") {
 }
 
 }  // namespace
+
+TEST_CASE_METHOD(TravelWorld, "A job whose deadline passes during its transfer has failed") {
+  share();
+  const TestPeer& runner = worker();
+  pass_transfers(0);
+  NewJob job = new_job();
+  job.extras.edit().deadline = now.wall + Millis{2000};
+  add_at(other, job);
+  advance(Millis{3000});
+  loses = {};
+  REQUIRE(until([&] { return unfinished(owner) + unfinished(other) == 0; }));
+  const JobFilter failed{.states = {std::begin(kFailedStates), std::end(kFailedStates)},
+                         .retried = false};
+  CHECK(call_at(owner, call::FindJobs{failed, {JobQuery::Detail::kCount}}).value().count == 1);
+  CHECK(runner.started.empty());
+}
 }  // namespace headrace

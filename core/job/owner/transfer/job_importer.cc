@@ -213,7 +213,11 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   }
   // A parent waits again, until the outcomes of its parts have followed it.
   if (job.wait) job.wait.edit() = job.wait->renewed();
-  if (finisher_.mark_if_stopped(turn, job) && !finisher_.outlasts_parts(job)) {
+  // A missed deadline is a failure with hooks, which only the deadline's timer raises.
+  const bool fails_by_timer =
+      job.in_workflow() && job.link->key.is_zero() && !job.extended->ends_as &&
+      storage_.workflows().facts().cause_of_stop(turn, job) == FactKind::kDeadline;
+  if (!fails_by_timer && finisher_.mark_if_stopped(turn, job) && !finisher_.outlasts_parts(job)) {
     const auto state = std::exchange(job.extended.edit().ends_as, {}).value_or(JobState::kStopped);
     return finish_on_arrival(turn, job, state, why_ended(state, job));
   }
