@@ -360,7 +360,7 @@ void Dispatcher::serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& 
       ++given;
       ++ready_set->starts;
       served(*window);
-      if (ready_set->ready.empty()) takers_.at(number).deferrals = 0;
+      if (!window->is_reserved && ready_set->ready.empty()) takers_.at(number).deferrals = 0;
     }
     line_up(ready_set);
   }

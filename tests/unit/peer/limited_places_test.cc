@@ -35,4 +35,18 @@ TEST_CASE("The processes without a limited place take turns, and the one with a 
   CHECK(first.started.size() == 10);
 }
 
+TEST_CASE("Only the first job waits for a process that gives no credit") {
+  LimitedWorld w;
+  TestPeer& reserved = w.process("big=1");
+  w.process("big=0").frozen = true;
+  w.add_jobs(1);
+  REQUIRE(w.until([&] { return !reserved.started.empty(); }));
+  for (std::size_t run = 0; run < 3; ++run) {
+    w.finish(reserved, run);
+    w.add_jobs(1);
+    w.advance(Millis{10});
+    REQUIRE(reserved.started.size() == run + 2);
+  }
+}
+
 }  // namespace headrace
