@@ -91,3 +91,12 @@ def test_a_handler_that_ignores_its_deadline_is_named_with_the_command_that_kill
             run(*command.split()[1:], *node)
             assert finished(job).state == "STOPPED"
             assert [one.id for one in client.jobs.find(failed=True)] == [job.id]
+
+
+def test_a_wait_for_a_tag_counts_a_missed_deadline_once(tmp_path):
+    with headrace.Node(data=tmp_path) as node:
+        finished(node.jobs.add("late", deadline=0.05, tags=["night"]))
+        node.jobs.stop(node.jobs.add("stopped", tags=["night"]).id)
+        done = run("job", "wait", "--tag", "night", "--json", "--node", node.endpoint, code=1)
+        counts = json.loads(done.stdout)
+        assert (counts["failed"], counts["stopped"]) == (1, 1)

@@ -128,6 +128,12 @@ Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag,
   counts.succeeded = count({JobState::kSucceeded});
   counts.failed = count({std::begin(kFailedStates), std::end(kFailedStates)}, true);
   counts.stopped = count({JobState::kStopped, JobState::kDropped}, true);
+  if (counts.failed > 0 && counts.stopped > 0) {
+    // A job that has missed its deadline is in both counts, and only one state at a time shows that.
+    auto missed = counts.failed;
+    for (const JobState state : kFailedStates) missed -= std::min(missed, count({state}, true));
+    counts.stopped -= std::min(counts.stopped, missed);
+  }
   // One count can miss a job that moves between owners, or the copy of a job that is retried.
   if (left == 0) left = count(unfinished);
   counts.active = std::min(counts.active, left);
