@@ -22,8 +22,12 @@ def call_at_exit_of_child(function: "Callable[[], None]") -> None:
 
     global _finalizer  # noqa: PLW0603 - a process needs only one
     is_registered = _finalizer is not None and _finalizer.still_active()  # A fork drops it.
-    if not is_registered and current_process().name != "MainProcess":
-        _finalizer = util.Finalize(None, function, exitpriority=0)
+    if is_registered or current_process().name == "MainProcess":
+        return
+    if _finalizer is None:
+        # A child of the fork server drops the finalizers that the import of its modules has added.
+        util.register_after_fork(sys.modules[__name__], lambda _: call_at_exit_of_child(function))
+    _finalizer = util.Finalize(None, function, exitpriority=0)
 
 
 def _replace_dummy_main_thread() -> None:

@@ -2,9 +2,11 @@
 
 # ruff: noqa: F811 - Tests name the imported fixtures as parameters.
 
+import sys
+
 import pytest
 from client_site import client, hub, site, worker  # noqa: F401
-from processes import run_script
+from processes import run_command, run_script
 
 
 def run(code, *arguments):
@@ -193,3 +195,28 @@ def test_a_process_of_multiprocessing_stores_its_submitted_jobs_before_it_ends(h
         hub.endpoint,
     )
     assert client.jobs.count(topic="from.child") == 100
+
+
+USED_AT_IMPORT = """
+import multiprocessing, sys, headrace
+
+client = headrace.connect(sys.argv[1], timeout=30)
+client.jobs.count()
+
+def submit():
+    for _ in range(500):
+        client.jobs.submit("from.child")
+
+if __name__ == "__main__":
+    multiprocessing.set_forkserver_preload([])
+    child = multiprocessing.get_context(sys.argv[2]).Process(target=submit)
+    child.start()
+    child.join()
+"""
+
+
+@pytest.mark.parametrize("method", ["forkserver", "spawn"])
+def test_a_child_that_uses_its_client_at_import_stores_its_jobs_too(hub, client, tmp_path, method):
+    (tmp_path / "program.py").write_text(USED_AT_IMPORT)
+    run_command([sys.executable, tmp_path / "program.py", hub.endpoint, method])
+    assert client.jobs.count(topic="from.child") == 500
