@@ -62,13 +62,18 @@ class Project(App):
                     raise Invalid(f"the project declares the queue {name} twice; remove one")
         self.queues = queues
 
+    def declare_tasks(self, node: Node) -> None:
+        """Also creates the backend's queues, and revives the rows that have lacked their queue."""
+        super().declare_tasks(node)
+        backend = self._backend
+        create_missing(backend.queues - {"default"}, node)
+        _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
+
     def prepare(self, node: Node, **relay_options: Any) -> None:
-        """Creates the backend's queues and starts the relay, on the node of the parent process."""
+        """Starts the relay, on the node of the parent process."""
         self._warn_of_async_tasks_under_gevent()
         backend = self._backend
         source = _database.relay_source(backend.database)
-        create_missing(backend.queues - {"default"}, node)
-        _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
         for table in sorted({app.table for app in self._apps}):
             if table == outbox.TABLE and _takes_any_queue(backend.database):
                 _database.QueueCreatingRelay(node, source, **relay_options).start()
