@@ -35,8 +35,12 @@ def pack(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:
 
 def pack_for_batch(topic: str, call: _Call) -> _Call:
     """Moves the arguments to the payload if they then travel outside the batch's message."""
-    packed = call if is_packed(call[0]) else _in_payload(topic, *call)
-    return packed if len(packed[1]["payload"]) > _CHUNK_BYTES else call
+    params, options = call
+    if is_packed(params):
+        return call
+    # Only the repeat of a batch has IDs, and its parameters must equal those of the first add.
+    params, packed = _in_payload(topic, params, {k: v for k, v in options.items() if k != "id"})
+    return (params, {**options, **packed}) if len(packed["payload"]) > _CHUNK_BYTES else call
 
 
 def _in_payload(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:
