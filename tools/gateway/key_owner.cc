@@ -166,6 +166,9 @@ void KeyOwner::observe(const Greeting& greeting) {
 }
 
 void KeyOwner::probe() {
+  // A search may keep a lost client or close it, so the probe leaves the client to the search.
+  const std::unique_lock no_search(search_mutex_, std::try_to_lock);
+  if (!no_search) return;
   std::unique_lock lock(mutex_);
   if (!client_) return;
   if (*reach_ == Reach::kLost) {
