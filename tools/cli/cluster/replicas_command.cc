@@ -12,6 +12,7 @@
 #include "nodes/control/replica_change.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/daemon/status/status_single_disk.h"
+#include "nodes/threads/poll.h"
 #include "tools/cli/cluster/host_control.h"
 #include "tools/cli/cluster/replica_json.h"
 #include "tools/cli/commands.h"
@@ -266,10 +267,27 @@ int run_replicas_add(const Arguments& arguments) {
   });
 }
 
+// Waits a while for each live host of the set that is slow to answer or still opens its replica.
+// Without that host's view, a command would skip its warning and then go ahead.
+Result<control::ReplicaSurvey> survey_for_warning(const Client& client, const std::string& name) {
+  runtime::Poll poll(Millis{100}, runtime::mono_now() + std::chrono::seconds{10});
+  for (;;) {
+    auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+    const auto* set = survey ? control::find_set(*survey, name).value_or(nullptr) : nullptr;
+    const auto is_awaited = [&](const ReplicaInfo& host) {
+      if (const auto* view = survey->view(host.id)) return replica::is_opening(*view);
+      const Member* member = survey->member(host.id);
+      return member != nullptr && member->state == "alive";
+    };
+    if (set == nullptr || std::ranges::none_of(set->info.hosts, is_awaited) || !poll.pause())
+      return survey;
+  }
+}
+
 // The set itself refuses this for a host that is online. It cannot judge an offline host's replica.
 bool may_have_last_intact_replica(const Client& client, const std::string& name,
                                   const std::string& host) {
-  const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+  const auto survey = survey_for_warning(client, name);
   if (!survey) return false;
   const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
   if (set == nullptr || !set->has_primary()) return false;
@@ -333,7 +351,7 @@ int run_replicas_promote(const Arguments& arguments) {
 // Returns the name of a surviving host whose replica is better than that of `host`, or else "".
 std::string better_survivor_than(const Client& client, const std::string& name,
                                  const std::string& host) {
-  const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+  const auto survey = survey_for_warning(client, name);
   if (!survey) return {};
   const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
   if (set == nullptr || set->has_primary()) return {};
