@@ -205,7 +205,7 @@ client.jobs.count()
 
 def submit():
     for _ in range(500):
-        client.jobs.submit("from.child")
+        client.jobs.submit(sys.argv[2])
 
 if __name__ == "__main__":
     multiprocessing.set_forkserver_preload([])
@@ -219,4 +219,4 @@ if __name__ == "__main__":
 def test_a_child_that_uses_its_client_at_import_stores_its_jobs_too(hub, client, tmp_path, method):
     (tmp_path / "program.py").write_text(USED_AT_IMPORT)
     run_command([sys.executable, tmp_path / "program.py", hub.endpoint, method])
-    assert client.jobs.count(topic="from.child") == 500
+    assert client.jobs.count(topic=method) == 500

@@ -425,7 +425,8 @@ def test_unique_keys_go_with_a_move_also_those_of_jobs_that_have_ended(owners):
 def test_the_retry_of_a_job_with_a_window_runs_after_a_move(owners):
     a, _, c = owners.all
     queue = owners.queue()
-    a.consume("work.a", lambda job: 1 // bool(job.info().retry_of))
+    divisors = [1, 0]
+    a.consume("work.a", lambda job: 1 // divisors.pop())
     failed = a.jobs.add("work.a", unique="u", unique_for=3600, max_attempts=1)
     wait_for(lambda: failed.info().state == "GIVEN_UP")
     queue.move("c", timeout=DEADLINE)

@@ -6,7 +6,6 @@ import shlex
 import pytest
 from django_site import Site
 from processes import DEADLINE, Daemon, reserved_endpoint, run
-from status_output import troubles
 from waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -20,7 +19,8 @@ def test_a_queue_that_only_the_settings_name_is_created_again(tmp_path):
 
     def offline_owner():
         done = run("status", "--json", "--timeout", "20s", "--node", address, code=None)
-        return troubles(json.loads(done.stdout)).get("owner.offline")
+        troubles = json.loads(done.stdout).get("troubles", [])
+        return {one["code"]: one for one in troubles}.get("owner.offline")
 
     with (
         Daemon("--name", "anvil", "--data", tmp_path / "right", listen=address) as first,
