@@ -60,7 +60,14 @@ def corrected_clock(farm):
     overwrite(anvil.clock, 3600)
     farm.run("schedule set clean 'every 1s' --event cleaned")
     overwrite(anvil.clock, 0)
-    return anvil, lambda troubles: apply(troubles["schedule.stalled"], 2)
+
+    def cure(troubles):
+        # Without a subscriber, the schedule's events would be reported as discarded work.
+        node = headrace.Node(data=farm.folder / "office", join=anvil.endpoint, beacon=False)
+        farm.enter_context(node).subscribe("cleaned", lambda _: None, durable="cleaner")
+        apply(troubles["schedule.stalled"], 2)
+
+    return anvil, cure
 
 
 def hung_webhook(farm):
