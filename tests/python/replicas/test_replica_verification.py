@@ -108,6 +108,23 @@ def test_a_recovery_from_an_outdated_replica_asks_at_a_terminal(tmp_path: Path) 
 
 
 @pytest.mark.ci
+def test_a_recovery_asks_while_a_host_cannot_open_its_replica(cluster: Cluster) -> None:  # noqa: F811
+    cluster.create()
+    for name in "abc":
+        cluster[name].kill()
+    current = cluster["b"].data / "replica/db/CURRENT"
+    current.unlink()
+    os.mkfifo(current)  # Opening this file blocks, as on a disk that hangs.
+    for name in "bc":
+        cluster[name].start()
+    cluster.wait(lambda info: info["hosts"][1]["state"] != "offline", at=cluster["c"])
+    command = "replicas", "recover", "main", "c", "--force", "--node", cluster["c"].endpoint
+    screen = reply_at_terminal("n", *command, code=1, env=cluster.environment)
+    assert "cannot check whether this command loses work: the host b is running" in screen
+    cluster["b"].kill()
+
+
+@pytest.mark.ci
 def test_a_primary_that_meets_damage_does_not_cost_the_quorum(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a", "b")

@@ -267,38 +267,59 @@ int run_replicas_add(const Arguments& arguments) {
   });
 }
 
+// Returns the warning about a change to the set, or "" if the survey shows no risk.
+using FindRisk =
+    std::function<std::string(const control::ReplicaSurvey&, const control::SurveyedSet&)>;
+
 // Waits a while for each live host of the set that is slow to answer or still opens its replica.
-// Without that host's view, a command would skip its warning and then go ahead.
-Result<control::ReplicaSurvey> survey_for_warning(const Client& client, const std::string& name) {
+// A risk can be hidden in that host's view, so a missing view is a reason for a warning too.
+std::string find_risk(const Client& client, const std::string& name, const FindRisk& find) {
+  const std::string unchecked = "cannot check whether this command loses work: ";
   runtime::Poll poll(Millis{100}, runtime::mono_now() + std::chrono::seconds{10});
   for (;;) {
-    auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
-    const auto* set = survey ? control::find_set(*survey, name).value_or(nullptr) : nullptr;
-    const auto is_awaited = [&](const ReplicaInfo& host) {
+    const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+    if (!survey) return unchecked + survey.error().message;
+    const auto* set = control::find_set(*survey, name).value_or(nullptr);
+    if (set == nullptr) return {};  // The change reports the unknown name.
+    const auto awaited = std::ranges::find_if(set->info.hosts, [&](const ReplicaInfo& host) {
       if (const auto* view = survey->view(host.id)) return replica::is_opening(*view);
       const Member* member = survey->member(host.id);
       return member != nullptr && member->state == "alive";
-    };
-    if (set == nullptr || std::ranges::none_of(set->info.hosts, is_awaited) || !poll.pause())
-      return survey;
+    });
+    if (awaited == set->info.hosts.end()) return find(*survey, *set);
+    if (poll.pause()) continue;
+    const auto risk = find(*survey, *set);
+    return !risk.empty()
+               ? risk
+               : unchecked + "the host " + cell(awaited->name) +
+                     " is running, but has not reported its replica within 10 s; try again later";
   }
 }
 
+// Returns nothing to continue, or else the command's exit code.
+std::optional<int> confirm_risk(const Options& options, const std::string& risk,
+                                const std::string& deed) {
+  if (risk.empty()) return {};
+  print_warning(risk);
+  return confirm_at_terminal(options, deed);
+}
+
 // The set itself refuses this for a host that is online. It cannot judge an offline host's replica.
-bool may_have_last_intact_replica(const Client& client, const std::string& name,
-                                  const std::string& host) {
-  const auto survey = survey_for_warning(client, name);
-  if (!survey) return false;
-  const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
-  if (set == nullptr || !set->has_primary()) return false;
-  const auto leaving = control::find_set_host(set->info, host);
+std::string risk_of_removal(const control::ReplicaSurvey& survey, const control::SurveyedSet& set,
+                            const std::string& host) {
+  if (!set.has_primary()) return {};
+  const auto leaving = control::find_set_host(set.info, host);
   // An offline host has a trouble if it is known to have lost its data directory.
-  if (!leaving || leaving->state != "offline" || !leaving->trouble.empty()) return false;
-  return std::ranges::none_of(set->view.hosts, [&](const call::ReplicaView::Host& other) {
-    const call::ReplicaView* own = survey->view(other.id, set->info.id);
+  if (!leaving || leaving->state != "offline" || !leaving->trouble.empty()) return {};
+  const auto is_intact = [&](const call::ReplicaView::Host& other) {
+    const call::ReplicaView* own = survey.view(other.id, set.info.id);
     return own != nullptr && replica::is_intact(*own) && !other.damaged &&
-           (other.id == set->view.primary || !replica::has_found_damage(*own));
-  });
+           (other.id == set.view.primary || !replica::has_found_damage(*own));
+  };
+  if (std::ranges::any_of(set.view.hosts, is_intact)) return {};
+  return cell(host) + " is offline, and may have the last intact replica of " +
+         cell(set.info.name) + "; without that replica, the damaged jobs are lost; if " +
+         cell(host) + " can return, start it instead";
 }
 
 int run_replicas_remove(const Arguments& arguments) {
@@ -321,12 +342,10 @@ int run_replicas_remove(const Arguments& arguments) {
   return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
     const auto name = options.text("name");
     const auto host = options.text("host");
-    if (may_have_last_intact_replica(client, name, host)) {
-      print_warning(cell(host) + " is offline, and may have the last intact replica of " +
-                    cell(name) + "; without that replica, the damaged jobs are lost; if " +
-                    cell(host) + " can return, start it instead");
-      if (const auto code = confirm_at_terminal(options, "remove " + cell(host))) return *code;
-    }
+    const auto risk = find_risk(client, name, [&](const auto& survey, const auto& set) {
+      return risk_of_removal(survey, set, host);
+    });
+    if (const auto code = confirm_risk(options, risk, "remove " + cell(host))) return *code;
     const auto set = change.remove(name, host, options.has("force"));
     if (set && !options.json())
       std::cout << cell(host) << " does not host " << cell(set->name) << " now\n";
@@ -348,24 +367,22 @@ int run_replicas_promote(const Arguments& arguments) {
   });
 }
 
-// Returns the name of a surviving host whose replica is better than that of `host`, or else "".
-std::string better_survivor_than(const Client& client, const std::string& name,
-                                 const std::string& host) {
-  const auto survey = survey_for_warning(client, name);
-  if (!survey) return {};
-  const control::SurveyedSet* set = control::find_set(*survey, name).value_or(nullptr);
-  if (set == nullptr || set->has_primary()) return {};
-  const auto named = control::find_set_host(set->info, host);
-  const auto best = control::plan_recovery(*survey, *set, "");
+// Another surviving host may have a better replica than `host`.
+std::string risk_of_recovery(const control::ReplicaSurvey& survey, const control::SurveyedSet& set,
+                             const std::string& host) {
+  if (set.has_primary()) return {};
+  const auto named = control::find_set_host(set.info, host);
+  const auto best = control::plan_recovery(survey, set, "");
   if (!named || !best) return {};
-  const call::ReplicaView* own = survey->view(named->id, set->info.id);
-  const call::ReplicaView* other = survey->view(best->host.id, set->info.id);
+  const call::ReplicaView* own = survey.view(named->id, set.info.id);
+  const call::ReplicaView* other = survey.view(best->host.id, set.info.id);
   if (own == nullptr || other == nullptr || own == other || own->generation != other->generation ||
       replica::is_opening(*own))
     return {};
-  const bool is_as_good =
-      replica::is_intact(*own) && replica::most_recent_log({own, other}).value_or(own) == own;
-  return is_as_good ? "" : best->host.name;
+  if (replica::is_intact(*own) && replica::most_recent_log({own, other}).value_or(own) == own)
+    return {};
+  return cell(best->host.name) + " has a better replica than " + cell(host) +
+         ", so this recovery can lose more work; leave out NODE to use the best replica";
 }
 
 int run_replicas_recover(const Arguments& arguments) {
@@ -394,13 +411,11 @@ int run_replicas_recover(const Arguments& arguments) {
   return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
     const auto name = options.text("name");
     const auto host = hosts.empty() ? "" : hosts.front();
-    if (const auto better = host.empty() ? "" : better_survivor_than(client, name, host);
-        !better.empty()) {
-      print_warning(
-          cell(better) + " has a better replica than " + cell(host) +
-          ", so this recovery can lose more work; leave out NODE to use the best replica");
-      if (const auto code = confirm_at_terminal(options, "recover from " + cell(host)))
-        return *code;
+    if (!host.empty()) {
+      const auto risk = find_risk(client, name, [&](const auto& survey, const auto& set) {
+        return risk_of_recovery(survey, set, host);
+      });
+      if (const auto code = confirm_risk(options, risk, "recover from " + cell(host))) return *code;
     }
     return tell_replica_set(options, change.recover(name, host));
   });
