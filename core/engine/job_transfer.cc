@@ -279,17 +279,23 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
     const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
     const bool heeds_keys = label.purpose == Purpose::kBequest && !parts_.is_set &&
                             standing_.owner.is_zero() && queue != nullptr && !queue->cluster;
+    // A copy of a key is right only if the job's end at the successor cannot release the key.
+    const bool obeys_unique_after = where().obeys_unique_after(to);
+    const auto keeps_key = [&](const job::Job& job) {
+      return heeds_keys && job.extras->unique_for != Millis{} &&
+             (job.extras->unique_after == UniqueAfter::kAny || !obeys_unique_after);
+    };
     bool has_lost_keys = false;
     for (const auto& job : jobs) {
       parts_.left(*job, to);
       if (job->extras->unique.empty() || parts_.owner.exporter().lacks_key(turn, *job, UINT64_MAX))
         continue;
       inquiries_.on_moved_away(*job);
-      has_lost_keys |= job->extras->unique_for == Millis{};
+      has_lost_keys |= !keeps_key(*job);
     }
     if (heeds_keys && has_lost_keys) inquiries_.on_keys_handed_over(turn, to);
     count_handed_over(jobs);
-    return parts_.owner.exporter().on_accepted(turn, jobs, to, heeds_keys);
+    return parts_.owner.exporter().on_accepted(turn, jobs, to, keeps_key);
   }
   parts_.owner.exporter().on_refused(turn, jobs);
   // The batch that is being read lacks the refused jobs, and would overtake them.

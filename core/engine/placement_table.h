@@ -167,6 +167,9 @@ class PlacementTable final {
   bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
   bool keeps_owed_order(const NodeId& node) const { return may_support(node, Feature::kOwedWork); }
   bool takes_results(const NodeId& node) const { return may_support(node, Feature::kMovedHistory); }
+  bool obeys_unique_after(const NodeId& node) const {
+    return may_support(node, Feature::kUniqueAfter);
+  }
   NodeId last_heir(const NodeId& node) const;  // The target of its last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.

@@ -30,6 +30,13 @@ Result<void> TransferService::open(const Snapshot& store) {
     follow_used_set();  // The adds that have waited for a set come in the turn in which it ends.
     return parts_.job_transfer->inquiries().inquire(jobs, about_ids);
   });
+  parts_.owner->admission().ask_about_copies_by([this] {
+    const PlacementTable& where = parts_.job_transfer->where();
+    return std::ranges::all_of(where.other_owners(), [&](const NodeId& one) {
+      // An owner of unknown level may be an offline home that would drop the copy.
+      return supports(node_.level_of(one), Feature::kUniqueAfter) && where.obeys_unique_after(one);
+    });
+  });
   return parts_.job_transfer->open(turn_, store);
 }
 
@@ -174,7 +181,7 @@ void TransferService::serve(Ticket ticket, call::FindAdds& call) {
   using Found = call::FindAdds::Found;
   job::KnownAdds& adds = parts_.owner->known_adds();
   if (call.jobs.empty()) {
-    const bool has_keys = adds.has_keys_below(parts_.job_transfer->inherited_below());
+    const bool has_keys = adds.has_inherited_keys(parts_.job_transfer->inherited_below());
     const auto spare_bytes = parts_.owner->admission().spare_bytes();
     return router_.close_call(ticket, call::to_bytes(Found{{}, has_keys, spare_bytes}));
   }

@@ -14,9 +14,11 @@ struct TransferredKey {
   std::string name{};
   JobId holder{};
   Millis left{};
+  bool is_asked_for = false;  // See UniqueKeys::Holder.
 
   void fields(auto& f) {
     f.text(name, limits::kTopicBytes + 1 + limits::kJobKeyBytes).id(holder).millis(left);
+    f.later(is_asked_for, false);
   }
 };
 

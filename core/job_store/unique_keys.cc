@@ -7,6 +7,21 @@
 #include "headrace/limits/messages.h"
 
 namespace headrace::job {
+namespace {
+
+void write_row(Turn& turn, std::string_view name, const UniqueKeys::Holder& holder) {
+  if (holder.level == Level::kMemory) return;
+  Bytes body;
+  wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
+  const bool names_predecessor = !holder.predecessor.is_zero() || holder.is_asked_for;
+  if (!holder.queue.empty() || names_predecessor) wire::Writer(body).text(holder.queue);
+  if (names_predecessor) wire::Writer(body).id(holder.predecessor);
+  if (holder.is_asked_for) wire::Writer(body).boolean(true);
+  record::put(turn.batch_with_room(Level::kOs, UniqueKeys::bytes_of(body)),
+              keys::unique(holder.number), kRecordVersion, body);
+}
+
+}  // namespace
 
 Result<void> UniqueKeys::open(const Snapshot& snapshot) {
   return each_row(snapshot, keys::space(keys::Space::kUnique),
@@ -19,7 +34,8 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
                         Level::kDisk,
                         StoreTime{in.i64()},
                         std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes)),
-                        in.at_end() ? JobId{} : in.id<JobId>()};
+                        in.at_end() ? JobId{} : in.id<JobId>(),
+                        !in.at_end() && in.boolean()};
                     if (in.ok() && journal_.is_whole(holder.number)) enter(name, holder);
                     return {};
                   });
@@ -42,7 +58,8 @@ UniqueKeys::Holder UniqueKeys::Entry::holder() const {
           level,
           until,
           std::string(rest.substr(0, queue_size)),
-          predecessor.at_end() ? JobId{} : predecessor.id<JobId>()};
+          predecessor.at_end() ? JobId{} : predecessor.id<JobId>(),
+          is_asked_for};
 }
 
 std::optional<UniqueKeys::Holder> UniqueKeys::find(const std::string& name, const Now& now) const {
@@ -82,6 +99,8 @@ void UniqueKeys::enter(std::string_view name, const Holder& holder) {
   key->id = holder.id;
   key->number = holder.number;
   key->until = holder.until;
+  key->is_asked_for = holder.is_asked_for;
+  if (key->is_asked_for) ++asked_for_;
   ++size_;
   bytes_ += bytes_of(name);
   if (key->has_window()) {
@@ -94,6 +113,7 @@ void UniqueKeys::enter(std::string_view name, const Holder& holder) {
 
 void UniqueKeys::erase(const Entry& key) {
   if (key.level != Level::kMemory) journal_.erase(keys::unique(key.number));
+  if (key.is_asked_for) --asked_for_;
   --size_;
   bytes_ -= bytes_of(key.name());
   if (key.has_window()) {
@@ -111,20 +131,21 @@ void UniqueKeys::hold(Turn& turn, const Job& job) {
   const auto name = name_of(job.topic, extras.unique);
   const auto before = find(name, turn);
   const JobId predecessor = before && passes_on(*before, job.params) ? before->id : JobId{};
-  hold(turn, name, {job.id, job.number, job.level, until, extras.queue, predecessor});
+  hold(turn, name,
+       {job.id, job.number, job.level, until, extras.queue, predecessor,
+        before && before->is_asked_for});
 }
 
 void UniqueKeys::hold(Turn& turn, std::string_view name, const Holder& holder) {
-  if (holder.level != Level::kMemory) {
-    Bytes body;
-    wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
-    const bool is_passed = !holder.predecessor.is_zero();
-    if (!holder.queue.empty() || is_passed) wire::Writer(body).text(holder.queue);
-    if (is_passed) wire::Writer(body).id(holder.predecessor);
-    record::put(turn.batch_with_room(Level::kOs, bytes_of(body)), keys::unique(holder.number),
-                kRecordVersion, body);
-  }
+  write_row(turn, name, holder);
   enter(name, holder);
+}
+
+void UniqueKeys::mark_as_asked_for(Turn& turn, std::string_view name) {
+  const Entry* key = by_name_.find(name);
+  if (key == nullptr || std::exchange(key->is_asked_for, true)) return;
+  ++asked_for_;
+  write_row(turn, name, key->holder());
 }
 
 bool UniqueKeys::release(const Job& job) {

@@ -23,6 +23,8 @@ class UniqueKeys final {
     StoreTime until = StoreTime::max();  // The key expires then, unless it is released earlier.
     std::string queue{};                 // The queue that the job asked for.
     JobId predecessor{};                 // The job that has passed the key on, or zero.
+    // The key has a window, but the job's earlier owner has kept no copy, and asks this owner.
+    bool is_asked_for = false;
   };
 
   explicit UniqueKeys(Journal& journal) : journal_(journal) {}
@@ -40,8 +42,10 @@ class UniqueKeys final {
   static bool passes_on(const Holder& holder, BytesView params);
   void hold(Turn& turn, const Job& added);
   void hold(Turn& turn, std::string_view name, const Holder& holder);
+  void mark_as_asked_for(Turn& turn, std::string_view name);
   bool is_held_without_window(std::string_view name, std::uint64_t job) const;
-  bool has_keys_below(std::uint64_t job) const;  // Keys with a window do not count.
+  bool has_keys_below(std::uint64_t job) const;           // Keys with a window do not count.
+  bool has_asked_keys() const { return asked_for_ > 0; }  // See Holder::is_asked_for.
   // Visits the keys with a window in the order of their names, while `visit` returns true.
   // `after` is read only before the first visit.
   void each_with_window(std::string_view after,
@@ -58,6 +62,7 @@ class UniqueKeys final {
   // A key and its Holder, in less memory.
   struct Entry : InlineText<Entry> {
     Level level = Level::kDisk;
+    mutable bool is_asked_for = false;  // No index depends on this flag.
     std::uint16_t name_size = 0, queue_size = 0;
     JobId id{};
     std::uint64_t number = 0;
@@ -84,7 +89,7 @@ class UniqueKeys final {
   SortedPointers<Entry::Ptr, ExpiryOf> by_expiry_;  // The keys without a window come last.
   NameIndex<const Entry> by_name_;
   SortedPointers<const Entry*, NameOf> windows_;  // Only the keys with a window.
-  std::size_t size_ = 0, with_window_ = 0, bytes_ = 0;
+  std::size_t size_ = 0, with_window_ = 0, asked_for_ = 0, bytes_ = 0;
 };
 
 }  // namespace headrace::job

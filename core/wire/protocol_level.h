@@ -69,7 +69,7 @@ enum class Feature : std::uint8_t {
   kMovedHistory = 6,  // An owner takes all retained jobs of a retiring store, with their results.
   kNamesakes = 6,     // A store wants to know of offline stores with its name or address.
   kLargeAdds = 6,     // A node takes a client's add that is too large for one message.
-  kUniqueAfter = 6,   // An owner obeys the job option `unique_after`.
+  kUniqueAfter = 6,   // An owner obeys `unique_after`, and passes a key to an arriving retry.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

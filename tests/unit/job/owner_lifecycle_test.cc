@@ -193,7 +193,7 @@ TEST_CASE("A job from JobExporter is frozen until the answer, and JobImporter ta
   exporter.on_refused(p.turn, {job});
   CHECK(p.waiting.contains(*job));
   exporter.on_sent(*job);
-  exporter.on_accepted(p.turn, {job}, node_id(2));
+  exporter.on_accepted(p.turn, {job}, node_id(2), [](const Job&) { return false; });
   CHECK(p.queue().unfinished == 0);
   p.waiting.invariants();
 

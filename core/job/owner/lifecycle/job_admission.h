@@ -73,6 +73,9 @@ class JobAdmission final {
     check_workflows_ = std::move(check);
     has_old_owners_ = std::move(has_old_owners);
   }
+  // `ask` says whether each other owner lets an arriving copy take the unique key of its original.
+  void ask_about_copies_by(std::function<bool()> ask) { owners_pass_keys_ = std::move(ask); }
+  bool owners_pass_keys() const { return owners_pass_keys_(); }
   // Whether the queue of `copy` would take `count` such jobs now.
   Result<void> check_copies(NewJob& copy, std::uint64_t count);
   // `inquire` returns null unless other owners must be asked. The answers come after it has returned.
@@ -136,6 +139,7 @@ class JobAdmission final {
   Inquire inquire_;
   std::function<Result<void>()> check_workflows_;
   std::function<bool()> has_old_owners_ = [] { return false; };
+  std::function<bool()> owners_pass_keys_ = [] { return false; };
 };
 
 }  // namespace headrace::job

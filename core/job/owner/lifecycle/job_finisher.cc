@@ -145,7 +145,9 @@ bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
     return false;
   const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job->topic, extras.unique), turn);
-  if (!holder || holder->id == job->id || holder->predecessor == job->id) return false;
+  if (!holder || holder->id == job->id || holder->predecessor == job->id ||
+      holder->id == extras.retry_of)
+    return false;
   storage_.workflows().on_duplicate(turn, *job);
   cancel_waiting(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
   return true;

@@ -32,6 +32,18 @@ WorkflowStep JobRetrier::step_of_copy(const Now& now, const Job& job) {
   return step;
 }
 
+// Whether the copy of `job` can have the job's key with a window, without being dropped as a
+// duplicate. A queue's former home still has the keys that it has sent to the new home.
+bool JobRetrier::may_take_key(const Job& job, bool holds_key) {
+  if (!holds_key)
+    return job.state != JobState::kSucceeded && job.extras->unique_after == UniqueAfter::kSuccess;
+  const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
+  if (!queue.spec.cluster || queue.halted.empty()) return true;
+  // The home passes a key only from the job that was retried, and may not know an unstarted copy.
+  const bool may_be_unknown = job.extras->retry_of && job.deliveries == 0;
+  return !may_be_unknown && admission_.owners_pass_keys();
+}
+
 Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   const auto refuse = [&](const std::string& why) {
     return fail(Code::kInvalid, "cannot retry job " + job.id.hex() + ": " + why);
@@ -59,13 +71,9 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   extras.deadline_in = {};
   extras.request_digest.clear();
   if (extras.unique_for != Millis{}) {
-    // The copy takes over the rest of the window, so that a duplicate add returns the copy. If the
-    // key has gone to another owner, that owner would drop a copy with the key as a duplicate.
-    // A queue's former home still has the keys that it has sent to the new home.
-    const Queue& queue = queues_.of(queues_.table()->of(job.topic, extras.queue));
-    const bool is_here = holder ? !queue.spec.cluster || queue.halted.empty()
-                                : !succeeded && extras.unique_after == UniqueAfter::kSuccess;
-    extras.unique_for = is_here ? key_is_held_for(job, now.wall) : Millis{};
+    // The copy takes over the rest of the window, so that a duplicate add returns the copy.
+    extras.unique_for =
+        may_take_key(job, holder.has_value()) ? key_is_held_for(job, now.wall) : Millis{};
     if (extras.unique_for == Millis{}) {
       extras.unique.clear();
       extras.unique_after = UniqueAfter::kAny;

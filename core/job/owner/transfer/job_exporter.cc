@@ -211,7 +211,7 @@ void JobExporter::on_refused(Turn& turn, const std::vector<JobPtr>& sent) {
 }
 
 void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to,
-                              bool keeps_windows) {
+                              const std::function<bool(const Job&)>& keeps_key) {
   Journal& journal = storage_.journal();
   for (const auto& one : sent) {
     Job& job = *one;
@@ -222,8 +222,7 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     if (job.in_workflow()) storage_.workflows().on_moved_away(job);
     job.wait = {};
     ExtendedState& extended = job.extended.edit();
-    if (!job.extras->unique.empty() && !(keeps_windows && job.extras->unique_for != Millis{}))
-      storage_.unique_keys().release(job);
+    if (!job.extras->unique.empty() && !keeps_key(job)) storage_.unique_keys().release(job);
     extended.removed = extended.moved = true;
     extended.travel = {to};
     job.state = JobState::kDropped;
@@ -323,7 +322,8 @@ std::map<std::string, std::vector<TransferredKey>> JobExporter::pack_next_keys(
     const QueueSpec& queue = queues_.table()->of(UniqueKeys::topic_of(name), holder.queue);
     if (queue.cluster) return true;  // These keys move with the queue's home.
     after = name;
-    keys[queue.name].push_back({after, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+    keys[queue.name].push_back(
+        {after, holder.id, std::chrono::ceil<Millis>(holder.until - time), holder.is_asked_for});
     return ++count < limits::kParcelJobs;
   });
   return keys;

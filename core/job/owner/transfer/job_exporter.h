@@ -52,9 +52,9 @@ class JobExporter final {
   // --- Unfinished jobs. Each job that is sent must later be refused or accepted.
   void on_sent(const Standing& job) { outgoing_.add(job); }
   void on_refused(Turn& turn, const std::vector<JobPtr>& sent);
-  // With `keeps_windows`, this owner goes on heeding the unique keys that have a window.
+  // This owner goes on heeding the unique key of each job for which `keeps_key` returns true.
   void on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to,
-                   bool keeps_windows = false);
+                   const std::function<bool(const Job&)>& keeps_key);
 
   // --- Finished jobs, when the whole store moves.
   struct Finished {

@@ -180,8 +180,13 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
   for (const auto& key : transfer.label.keys) {
     if (!of_home && keys.find(key.name, turn)) continue;
     keys.hold(turn, key.name,
-              {key.holder, storage_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
-               storage_.time(turn) + key.left, transfer.label.queue});
+              {key.holder,
+               storage_.numbers().take(turn, Numbering::kJobs),
+               Level::kDisk,
+               storage_.time(turn) + key.left,
+               transfer.label.queue,
+               {},
+               key.is_asked_for});
   }
   storage_.journal().flush(turn);
 }
@@ -222,7 +227,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
     return finish_on_arrival(turn, job, state, why_ended(state, job));
   }
   if (!storage_.workflows().facts().covering(job).empty()) storage_.workflows().on_accepted(job);
-  if (!freed_key && !take_key(turn, job, held_at_home)) return;
+  if (!freed_key && !take_key(turn, job, label.purpose, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   const bool ahead = goes_ahead(job, lane, transfer);
   if (ahead || job.extended) job.extended.edit().ahead = ahead;
@@ -241,7 +246,8 @@ void JobImporter::add_finished(Turn& turn, Job& job, StoreTime stamp) {
 // Returns false if the job was dropped, because another job of its cluster queue holds its key. In
 // other queues both jobs stay. A job that held the key at the last home may have run there, so it
 // takes the key from a job that was added here.
-bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
+bool JobImporter::take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose,
+                           bool held_at_home) {
   const auto held_for = key_is_held_for(job, turn.wall);
   if (held_for == Millis{}) return true;
   UniqueKeys& keys = storage_.unique_keys();
@@ -249,18 +255,23 @@ bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
   const auto holder = keys.find(name, turn);
   if (holder && holder->predecessor == job.id) return true;
   const bool inherits = holder && UniqueKeys::passes_on(*holder, job.params);
+  const bool is_asked_for = purpose == TransferLabel::Purpose::kBequest &&
+                            job.extras->unique_after == UniqueAfter::kSuccess;
   const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
-  if (!holder || holder->id == job.id || outranks || inherits ||
-      waiting_.outgoing().may_have_started(*holder, *job.extras)) {
+  if (!holder || holder->id == job.id || holder->id == job.extras->retry_of || outranks ||
+      inherits || waiting_.outgoing().may_have_started(*holder, *job.extras)) {
     const auto until =
         held_for == Millis::max() ? StoreTime::max() : storage_.time(turn) + held_for;
-    keys.hold(
-        turn, name,
-        {job.id, job.number, job.level, until, job.extras->queue, inherits ? holder->id : JobId{}});
+    keys.hold(turn, name,
+              {job.id, job.number, job.level, until, job.extras->queue,
+               inherits ? holder->id : JobId{}, is_asked_for});
     return true;
   }
   const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);
-  if (!queue.cluster) return true;
+  if (!queue.cluster) {
+    if (is_asked_for) keys.mark_as_asked_for(turn, name);
+    return true;
+  }
   storage_.workflows().on_duplicate(turn, job);
   finish_on_arrival(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
   return false;

@@ -33,7 +33,7 @@ class JobImporter final {
   void import_job(Turn& turn, Job job, const TransferBatch& transfer);
   void finish_on_arrival(Turn& turn, Job& job, JobState state, std::string why);
   void add_finished(Turn& turn, Job& job, StoreTime stamp);
-  bool take_key(Turn& turn, Job& job, bool held_at_home);
+  bool take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose, bool held_at_home);
 
   JobStorage& storage_;
   Queues& queues_;

@@ -128,8 +128,8 @@ void KnownAdds::keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<
   round->close_one(turn);
 }
 
-bool KnownAdds::has_keys_below(std::uint64_t number) const {
-  return storage_.unique_keys().has_keys_below(number);
+bool KnownAdds::has_inherited_keys(std::uint64_t number) const {
+  return storage_.unique_keys().has_keys_below(number) || storage_.unique_keys().has_asked_keys();
 }
 
 // The record is a tombstone that names no node. So a failed job can still arrive under its ID.

@@ -33,7 +33,8 @@ class KnownAdds final {
   // Remembers the IDs of another owner's jobs for kIdKept. The turn of `done` syncs them.
   void keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<void> done);
   bool has_keys() const { return storage_.unique_keys().size() > 0; }
-  bool has_keys_below(std::uint64_t number) const;  // Keys with a window do not count.
+  // Whether another owner must go on asking about a key. Only jobs below `number` may be inherited.
+  bool has_inherited_keys(std::uint64_t number) const;
 
  private:
   void store_id(Turn& turn, const call::KeepIds::Entry& entry);

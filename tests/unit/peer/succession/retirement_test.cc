@@ -123,6 +123,56 @@ TEST_CASE("A node heeds the unique keys of the jobs that it has handed over") {
   CHECK(w.owner.peer->store()->job_transfer->where().asked_owners().empty());
 }
 
+TEST_CASE("Only a success at the successor keeps a handed-over key with unique_after") {
+  TravelWorld w;
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  job.extras.edit().unique_for = std::chrono::minutes{10};
+  job.extras.edit().unique_after = UniqueAfter::kSuccess;
+  const JobId holder = w.add_at(w.owner, job);
+  const call::HandOver hand_over{call::HandOver::Step::kGo};
+  REQUIRE(w.until([&] { return w.headway(w.owner, hand_over)->awaited.empty(); }));
+  w.start_again(w.other);
+  w.start_again(w.owner);
+  w.advance(Millis{70'000});  // The node has asked by now whether its successor still has keys.
+  CHECK(w.add_at(w.owner, job) == holder);
+
+  const bool succeeds = GENERATE(false, true);
+  TestPeer& worker = w.worker();
+  REQUIRE(w.until([&] { return !worker.started.empty(); }));
+  w.finish(worker, 0, succeeds ? JobEnd{} : JobEnd{JobEnd::Kind::kCancel, {}, "no account", {}});
+  w.advance(Millis{70'000});
+  CHECK((w.add_at(w.owner, job) == holder) == succeeds);
+  CHECK(w.owner.peer->store()->job_transfer->where().asked_owners().empty() == !succeeds);
+}
+
+TEST_CASE("A key with unique_after stays in force when the successor retires or has the key too") {
+  SetWorld w;
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  job.extras.edit().unique_for = std::chrono::minutes{10};
+  job.extras.edit().unique_after = UniqueAfter::kSuccess;
+  const auto hand_over = [&](TestPeer& from, TestPeer& to, bool retire) {
+    const call::HandOver call{call::HandOver::Step::kGo, to.id().hex(), retire};
+    REQUIRE(w.until([&] { return w.headway(from, call)->awaited.empty(); }));
+  };
+  const bool retires = GENERATE(false, true);
+  const JobId handed = w.add_at(w.host, job);
+  const JobId holder = retires ? handed : w.add_at(w.other, job);
+  hand_over(w.host, w.other, false);
+  w.start_again(w.host);
+  if (retires) {
+    w.run(w.worker(), 1);
+    TestPeer& third = w.node(true);
+    w.advance(Millis{3000});
+    hand_over(w.other, third, true);
+  } else {
+    w.start_again(w.other);
+  }
+  w.advance(Millis{130'000});
+  CHECK(w.add_at(w.host, job) == holder);
+}
+
 TEST_CASE("An add that exceeds the free space is refused, even if one of its jobs is a repeat") {
   TravelWorld w;
   NewJob known = new_job(), large = new_job();
