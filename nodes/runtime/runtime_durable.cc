@@ -1,5 +1,6 @@
 // Runtime: publishing durable events, and adding and removing durable registrations.
 #include "core/call/event_row.h"
+#include "headrace/limits/durable.h"
 #include "nodes/control/transaction.h"
 #include "nodes/runtime/runtime.h"
 

@@ -32,7 +32,7 @@ void raise_here(int signal) {
   ::sigemptyset(&only);
   ::sigaddset(&only, signal);
   ::pthread_sigmask(SIG_UNBLOCK, &only, &before);
-  ::syscall(SYS_tgkill, ::getpid(), ::gettid(), signal);
+  ::syscall(SYS_tgkill, ::getpid(), ::syscall(SYS_gettid), signal);  // glibc 2.28 lacks gettid().
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
