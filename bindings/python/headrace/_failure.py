@@ -108,7 +108,7 @@ def log(
     counts = stop_reason not in ("stopped", "lost", "time_limit")
     is_final = counts and not is_requeued and ends_job(cause, is_last_attempt)
     line = _clean(_line(cause, traceback.TracebackException.from_exception(cause)))
-    if has_imported_app and type(cause).__name__ == "BdbQuit":
+    if has_imported_app and _is_end_of_debugger(cause):
         line += "; this process has no terminal, so start the worker with --foreground to debug"
     what = "was handed back" if is_requeued else "failed"
     message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
@@ -207,6 +207,14 @@ def _leave_out_libraries(told: traceback.TracebackException | None) -> None:
         if told.__cause__ is not None:
             _leave_out_libraries(told.__context__)
         told = told.__cause__ or told.__context__
+
+
+def _is_end_of_debugger(cause: BaseException) -> bool:
+    """From Python 3.14 on, pdb calls sys.exit() instead of raising BdbQuit."""
+    if not isinstance(cause, SystemExit):
+        return type(cause).__name__ == "BdbQuit"
+    frames = traceback.walk_tb(cause.__traceback__)
+    return any(frame.f_globals.get("__name__") == "pdb" for frame, _ in frames)
 
 
 def _clean(text: str) -> str:
