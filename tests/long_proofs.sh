@@ -99,8 +99,8 @@ prove_farm() { "$bin/headrace-sim" --scenario farm --nodes 1004 --seeds 4; }  # 
 subject unit "What CI runs only under a sanitizer, in the optimized build, and a million keys"
 prove_unit() {
   build release sanitized_tests
-  run_tests cpu release sanitized
-  run_tests waiting release sanitized
+  run_tests cpu release sanitized regular
+  run_tests waiting release sanitized regular
   report --strict
   HEADRACE_KEYS=1000000 "$bin/test_unit_job" 'No turn grows*'
 }
@@ -129,6 +129,9 @@ prove_replicas() {
 
 subject workers "Workers that start and die for a minute"
 prove_workers() { HEADRACE_CHAOS_SECONDS=60 pytest_all tests/fault/test_workers.py; }
+
+subject long-jobs "Jobs of ten minutes, recycling and deploys raise no alarm in headrace status"
+prove_long_jobs() { pytest_all tests/fault/test_stalls.py -m long; }
 
 subject leaves "All faults of leaves, and the tests of headrace worker and of Django's worker with --leaf"
 prove_leaves() {
