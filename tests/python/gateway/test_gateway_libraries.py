@@ -373,8 +373,9 @@ def test_a_worker_runs_20000_empty_jobs(language, parallel, shop, crew):
     jobs = [job["id"] for _ in range(20) for job in shop.call("/v1/transactions", batch)["jobs"]]
     crew.start(language, parallel=parallel)
     began = time.monotonic()
-    for job in jobs[-parallel:]:
-        wait_for(lambda job=job: shop.job(job, wait=30)["state"] == "SUCCEEDED", 900)
+    # Each step has its own deadline, so the test needs progress, but no particular rate.
+    for job in jobs[:-parallel:500] + jobs[-parallel:]:
+        wait_for(lambda job=job: shop.job(job, wait=30)["state"] == "SUCCEEDED", 60)
     rate = len(jobs) / (time.monotonic() - began)
     print(f"\n{language}, {parallel} slots: {rate:.0f} jobs/s, load {os.getloadavg()[0]:.1f}")
     assert {shop.job(job)["state"] for job in jobs[::100]} == {"SUCCEEDED"}
