@@ -37,7 +37,9 @@ def running_services(folder: Path) -> Iterator[Services]:
     with (
         headrace.Node(data=folder / "store") as node,
         Gateway(folder / "tokens.toml", node.endpoint) as gateway,
-        closing(sqlite3.connect(folder / "app.db", DEADLINE, check_same_thread=False)) as db,
+        closing(
+            sqlite3.connect(folder / "app.db", timeout=DEADLINE, check_same_thread=False)
+        ) as db,
     ):
         db.execute("PRAGMA journal_mode = WAL")
         outbox.create(db)
