@@ -178,7 +178,10 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
       transfer.label.purpose == TransferLabel::Purpose::kMove && transfer.undo_rank == 0;
   UniqueKeys& keys = storage_.unique_keys();
   for (const auto& key : transfer.label.keys) {
-    if (!of_home && keys.find(key.name, turn)) continue;
+    if (!of_home && keys.find(key.name, turn)) {
+      if (key.is_asked_for) keys.mark_as_asked_for(turn, key.name);
+      continue;
+    }
     keys.hold(turn, key.name,
               {key.holder,
                storage_.numbers().take(turn, Numbering::kJobs),

@@ -158,13 +158,15 @@ TEST_CASE("A key with unique_after stays in force when the successor retires or 
   };
   const bool retires = GENERATE(false, true);
   const JobId handed = w.add_at(w.host, job);
-  const JobId holder = retires ? handed : w.add_at(w.other, job);
+  JobId holder = retires ? handed : w.add_at(w.other, job);
   hand_over(w.host, w.other, false);
   w.start_again(w.host);
   if (retires) {
     w.run(w.worker(), 1);
     TestPeer& third = w.node(true);
     w.advance(Millis{3000});
+    const bool third_has_key = GENERATE(false, true);
+    if (third_has_key) holder = w.add_at(third, job);
     hand_over(w.other, third, true);
   } else {
     w.start_again(w.other);
