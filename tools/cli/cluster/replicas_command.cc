@@ -278,6 +278,8 @@ std::string find_risk(const Client& client, const std::string& name, const FindR
   runtime::Poll poll(Millis{100}, runtime::mono_now() + std::chrono::seconds{10});
   for (;;) {
     const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
+    // A role that may not see the replicas may not change them either, which the change reports.
+    if (!survey && survey.error().code == Code::kForbidden) return {};
     if (!survey) return unchecked + survey.error().message;
     const auto* set = control::find_set(*survey, name).value_or(nullptr);
     if (set == nullptr) return {};  // The change reports the unknown name.
