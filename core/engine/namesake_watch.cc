@@ -3,6 +3,7 @@
 #include "core/base/name.h"
 #include "core/engine/backlog_service.h"
 #include "core/wire/kinds.h"
+#include "core/wire/protocol_level.h"
 
 namespace headrace {
 namespace {
@@ -11,6 +12,18 @@ namespace {
 constexpr Millis kLookForNamesakesEvery{3'000};
 constexpr Millis kLookInRecordsFor{60'000};
 constexpr std::size_t kMostNamesakes = 8;
+
+void tell_if_namesake(NodeContext& node, const MemberRecord& live, const MemberRecord& offline) {
+  const wire::Description& about = live.about();
+  // Generated names coincide by chance.
+  const bool has_name = offline.about().name == about.name && about.name != name_of(live.id());
+  if (!has_name && offline.about().control_endpoint != about.control_endpoint) return;
+  if (live.id() == node.config.id || !supports(node.level_of(live.id()), Feature::kNamesakes))
+    return;
+  Bytes message;
+  encode(message, Namesake{offline.id(), has_name});
+  node.turn.send(live.id(), wire::Lane::kControl, std::move(message));
+}
 
 }  // namespace
 
@@ -28,16 +41,12 @@ bool decode(wire::Reader& in, Namesake& message) {
   return in.ok();
 }
 
-void tell_of_namesake(NodeContext& node, const MemberRecord& store) {
-  const wire::Description& about = store.about();
+void tell_of_namesakes(NodeContext& node, const NodeId& changed) {
+  const MemberRecord* store = node.membership.find(changed);
+  if (store == nullptr || !store->about().has_store) return;
   for (const MemberRecord& other : node.membership.members()) {
-    if (other.live() || !other.about().has_store || other.id() == store.id()) continue;
-    // Generated names coincide by chance.
-    const bool has_name = other.about().name == about.name && about.name != name_of(store.id());
-    if (!has_name && other.about().control_endpoint != about.control_endpoint) continue;
-    Bytes message;
-    encode(message, Namesake{other.id(), has_name});
-    node.turn.send(store.id(), wire::Lane::kControl, std::move(message));
+    if (other.live() == store->live() || !other.about().has_store) continue;
+    store->live() ? tell_if_namesake(node, *store, other) : tell_if_namesake(node, other, *store);
   }
 }
 

@@ -3,8 +3,8 @@
 // then counts as an offline owner, so that `status` reports it and `host forget` finds it.
 //
 // The shared records have the names of all stores. But if the cluster has only one store, only the
-// other members remember that store, and a newcomer does not learn of offline members. So the
-// members tell it.
+// other members and the leaves remember that store, and a newcomer does not learn of offline
+// members. So those nodes tell the newcomer.
 #pragma once
 
 #include <map>
@@ -21,8 +21,9 @@ struct Namesake {
 void encode(Bytes& out, const Namesake& message);
 bool decode(wire::Reader& in, Namesake& message);
 
-// Sends a Namesake message to `store` if this node knows an offline store with its name or address.
-void tell_of_namesake(NodeContext& node, const MemberRecord& store);
+// Call when a member's state or advert has changed. The old store may count as offline only after
+// the new store has started, so `changed` can be either. Sends a Namesake message to the live one.
+void tell_of_namesakes(NodeContext& node, const NodeId& changed);
 
 class NamesakeWatch final : public Service {
  public:

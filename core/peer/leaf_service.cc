@@ -62,6 +62,7 @@ bool LeafService::accepts(wire::Kind kind) {
   using enum wire::Kind;
   switch (kind) {
     case kRevocations:
+    case kNamesake:
     case kWindowState:
     case kBlob:
     case kJobDone:

@@ -219,6 +219,23 @@ TEST_CASE_METHOD(SeedWorld,
   CHECK(warnings == (has_retired ? 0 : 1));
 }
 
+TEST_CASE_METHOD(SeedWorld, "A worker tells a new store of the store that has had its address") {
+  const bool is_leaf = GENERATE(false, true), is_killed = GENERATE(false, true);
+  const auto pause = GENERATE(0s, 20s);  // Without a pause, a killed store still counts as live.
+  CAPTURE(is_leaf, is_killed, pause);
+  hand_over(other, true);
+  shut_down(other);
+  join_worker(3, is_leaf);
+  if (!is_killed) shut_down(owner);
+  owner.cut = true;
+  advance(pause);
+  TestPeer& fresh = add_stranger_at(owner);
+  const auto knows_old_store = [&] { return fresh.peer->store()->namesakes.contains(owner.id()); };
+  REQUIRE(until(knows_old_store));
+  start_again(fresh);  // The list is not stored.
+  CHECK(until(knows_old_store));
+}
+
 TEST_CASE_METHOD(SeedWorld, "A worker abandons the jobs of a store that is away for a day") {
   TestPeer& one = join_worker(3, GENERATE(false, true));
   add_at(other);
