@@ -94,9 +94,14 @@ void World::check_workers_of(MachineNumber store) {
   };
   const Nanos step = Millis{30} + network_.weather().delay;
   const MonoTime latest = events_.now() + std::chrono::seconds{20};
+  // A farm has more consumers than this check has steps.
+  const std::size_t jobs_per_step = 1 + waiting.size() / 100;
   for (Nanos run_time = 2 * step; !waiting.empty() && events_.now() < latest; run_time += step) {
-    const JobPlan plan{.topic = waiting.begin()->second, .run_time = run_time};
-    add({ledger_.track(plan).plan.tag}, store, false);
+    auto next = waiting.begin();
+    for (std::size_t i = 0; i < jobs_per_step && next != waiting.end(); ++i, ++next) {
+      const JobPlan plan{.topic = next->second, .run_time = run_time};
+      add({ledger_.track(plan).plan.tag}, store, false);
+    }
     events_.run_until(events_.now() + step);
     std::erase_if(waiting, holds_job);
   }
