@@ -14,14 +14,14 @@ bool may_pass_later(Code code) {
          code == Code::kClosed || code == Code::kNoStore || code == Code::kStore;
 }
 
-// A refusal covers only the copy of the call that went through the current node.
+// A refusal covers only the copy of the call that went through the current connection.
 Result<Answer> allow_for_other_copy(const OpenCall& call, Result<Answer> answer) {
-  if (answer || !call.left_at_other_node || !call::changes(call.request.call) ||
+  if (answer || !call.may_arrive_late || !call::changes(call.request.call) ||
       !may_pass_later(answer.error().code))
     return answer;
   return fail(call.error(true,
-                         "the client's previous node may still pass the call on, and its "
-                         "repeat was refused: " +
+                         "the call may still arrive through the client's previous connection, "
+                         "and its repeat was refused: " +
                              answer.error().message));
 }
 

@@ -167,7 +167,10 @@ void Session::on_broken(MonoTime now, Actions& out) {
   sender_.close_batch(now);
   hello_at_ = {};
   heard_revocations_ = 0;
-  for (auto& [number, call] : calls_) ++call.breaks;
+  for (auto& [number, call] : calls_) {
+    ++call.breaks;
+    call.may_arrive_late = call.sent;
+  }
   frames_.clear();
   fail_unrepeatable(calls_, "the connection to the node at " + node().endpoint() + " broke",
                     out.completions);

@@ -373,10 +373,10 @@ TEST_CASE("An open add is repeated at the next node only if that node has the sa
   }
 }
 
-TEST_CASE("A refusal is no certain outcome if the previous node may still pass the add on") {
-  const bool moves = GENERATE(false, true);
+TEST_CASE("A refusal is no certain outcome if an earlier copy of the add may still arrive") {
+  const bool moves = GENERATE(false, true), breaks = GENERATE(false, true);
   const Code code = GENERATE(Code::kFull, Code::kInvalid);
-  Driver client;
+  Driver client(moves ? std::vector<std::string>{"a", "b"} : std::vector<std::string>{"a"});
   client.move_to(0, node_with_owner(1, 9));
   std::vector<Error> errors;
   for (int i = 0; i < 2; ++i) {
@@ -385,8 +385,10 @@ TEST_CASE("A refusal is no certain outcome if the previous node may still pass t
     client.begin(std::move(add));
   }
   client.session.tick(kStart, client.out);
+  if (breaks) client.session.on_broken(kStart, client.out);
   if (moves) client.move_to(1, node_with_owner(2, 9));
-  const SentCall sent = client.adds().at(0);
+  if (breaks && !moves) client.greet(1000, node_with_owner(1, 9));
+  const SentCall sent = client.adds().back();
   Added added{{*sent.add.jobs.at(0).id, *sent.add.jobs.at(1).id}};
   added.refused = {{0, {code, "no room"}}, {1, {code, "no room"}}};
   client.session.on_frame({kStart}, answer_frame(sent.receiver, sent.number, added), client.out);
@@ -394,7 +396,7 @@ TEST_CASE("A refusal is no certain outcome if the previous node may still pass t
       {}, [](const Request::Done& done, Result<Answer> answer) { done(std::move(answer)); });
 
   REQUIRE(errors.size() == 2);
-  const bool is_open = moves && code == Code::kFull;
+  const bool is_open = (moves || breaks) && code == Code::kFull;
   CHECK(errors[1].code == (is_open ? Code::kOutcomeUnknown : code));
   CHECK_THAT(errors[1].message, Catch::Contains("no room"));
   if (is_open) CHECK_THAT(errors[1].message, Catch::Contains(added.ids[1].hex()));
