@@ -60,22 +60,14 @@ void TopicWatch::look_at_runs(job::QueueInspector& inspector, const job::LaneSet
                               MonoTime now) {
   auto& failures = topic.progress.failures.edit();
   auto& clock = failures.unsuccessful;
+  topic.progress.follow_successes(topic.successes());
   if (clock.jobs.empty()) return;
   if (const auto earlier = inherited_.find(topic.name->topic); earlier != inherited_.end()) {
     clock.runs = std::max(clock.runs, kRunsOfAFailingTopic);
     clock.age = turn_.wall - std::clamp(earlier->second, WallTime{}, turn_.wall);
   }
   if (clock.runs == 0) return;
-  // The success may have had another priority, and so another lane set.
-  const auto figures = topic.queue->figures.find(topic.name->topic);
-  const auto successes = figures != topic.queue->figures.end() ? figures->second.succeeded : 0;
-  if (clock.looked_at == kNever) {
-    clock.looked_at = now;
-    clock.successes = successes;
-  } else if (successes != clock.successes) {
-    clock = {};
-    return;
-  }
+  if (clock.looked_at == kNever) clock.looked_at = now;
   has_due_jobs_ = true;
   const Nanos passed = now - std::exchange(clock.looked_at, now);
   const bool pauses = topic.queue->spec.suspended ||

@@ -177,10 +177,20 @@ struct LaneSet {
 
   std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // Sums over its lanes.
   std::uint64_t parents = 0;
-  SortedLanes<Rank> ready;         // The lanes that have a job to start.
-  SortedLanes<Place> heads;        // The lanes in which jobs wait, by their first job.
-  bool in_oldest = false;          // Its first head is listed in queue->oldest.
-  mutable TopicProgress progress;  // Queues does not use it.
+  SortedLanes<Rank> ready;   // The lanes that have a job to start.
+  SortedLanes<Place> heads;  // The lanes in which jobs wait, by their first job.
+  bool in_oldest = false;    // Its first head is listed in queue->oldest.
+  mutable TopicProgress progress;
+
+  // Of the topic in its present queue, with any priority.
+  std::uint64_t successes() const {
+    const auto found = queue->figures.find(name->topic);
+    return found != queue->figures.end() ? found->second.succeeded : 0;
+  }
+  void on_failure(MonoTime now, Nanos took, std::uint64_t job, bool is_planned = false) const {
+    progress.follow_successes(successes());
+    progress.on_failure(now, took, job, is_planned);
+  }
 };
 
 // A lane is a FIFO sub-queue, which holds the waiting jobs of one LaneName.

@@ -170,6 +170,9 @@ void Queues::join_queue(LaneSet& lane_set, Queue& queue) {
   lane_set.queue = &queue;
   lane_set.layout = queue.layout;
   lane_set.figures = nullptr;
+  // Each queue counts its own successes, and another count would pass for a new success.
+  if (auto& failures = lane_set.progress.failures)
+    failures.edit().unsuccessful.successes = lane_set.successes();
   ++queue.lane_sets;
   queue.unfinished += lane_set.unfinished;
   queue.waiting += lane_set.waiting;
@@ -183,6 +186,7 @@ void Queues::join_queue(LaneSet& lane_set, Queue& queue) {
 
 void Queues::leave_queue(LaneSet& lane_set) {
   Queue& queue = *lane_set.queue;
+  if (lane_set.progress.failures) lane_set.progress.follow_successes(lane_set.successes());
   set_outdated(lane_set, 0);
   --queue.lane_sets;
   queue.unfinished -= lane_set.unfinished;

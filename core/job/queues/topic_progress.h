@@ -18,7 +18,7 @@ struct TopicProgress {
     std::uint64_t runs = 0;
     Nanos age{};
     MonoTime looked_at = kNever;
-    std::uint64_t successes = 0;  // The topic's count at the first look.
+    std::uint64_t successes = 0;  // The topic's count when the runs began.
   };
   struct Failures {
     Unsuccessful unsuccessful{};
@@ -36,6 +36,11 @@ struct TopicProgress {
   void on_success() {
     has_succeeded = true;
     if (failures) failures = {};
+  }
+  // A success with another priority shows only in the topic's count.
+  void follow_successes(std::uint64_t count) {
+    if (Unsuccessful& all = failures.edit().unsuccessful; all.successes != count)
+      all = {.successes = count};
   }
   // `is_planned`: the handler has stated the time of the job's first retry.
   void on_failure(MonoTime now, Nanos took, std::uint64_t job, bool is_planned = false) {

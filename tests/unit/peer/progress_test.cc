@@ -330,6 +330,34 @@ TEST_CASE("The clock of a failing task ends with its last unsuccessful job") {
   w.pass_without_stall(15s);
 }
 
+TEST_CASE("The clock of a failing task goes on when its topic moves to another queue") {
+  ProgressWorld w;
+  w.set({{"max_attempts", 100}, {"max_backoff", 20}});
+  auto& worker = w.worker(2);
+  w.add_jobs(1, new_job("charge"));
+  w.end_runs(worker, "charge", {}, 2s);  // Only the old queue counts this success.
+  w.add_jobs(1, new_job("charge"));
+  w.end_runs(worker, "charge", failed_run(), 70s);
+  REQUIRE(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+  w.set({{"topics", "charge"}, {"max_attempts", 100}, {"max_backoff", 20}}, "money");
+  w.end_runs(worker, "charge", failed_run(), 5s);
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kUnsuccessful});
+}
+
+TEST_CASE("Failures just before a success with another priority make no failing task") {
+  ProgressWorld w;
+  w.set({{"backoff", 600}});
+  auto& worker = w.worker(8);
+  w.add_jobs(3, new_job("charge"));
+  auto urgent = new_job("charge");
+  urgent.priority = 9;
+  w.advance(1s);
+  w.add_jobs(1, urgent);
+  REQUIRE(w.until([&] { return worker.started.size() == 4; }));
+  for (std::size_t i = 0; i < 4; ++i) w.finish(worker, i, i < 3 ? failed_run() : JobEnd{});
+  w.pass_without_stall(30s);
+}
+
 TEST_CASE("Two failures, and first retries at a stated time, make no failing task") {
   ProgressWorld w;
   w.set({{"backoff", 600}});

@@ -139,6 +139,7 @@ void StallRule::check_failures(const Machine& owner, const call::ProgressReport&
     if (job.attempts < failing.attempts + 3 || failing.waited < kReportedWithin ||
         !std::exchange(failing.is_overdue, true) || std::ranges::any_of(report.waits, reports_it))
       continue;
+    if (owner.is_writing()) continue;  // The write may end the job, so a later check decides.
     world_.ledger.broken(Check::kStalls, "m" + std::to_string(owner.plan().number) +
                                              " does not report that topic " + topic + " fails");
   }

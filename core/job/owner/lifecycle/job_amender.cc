@@ -6,19 +6,17 @@ namespace headrace::job {
 namespace {
 
 // Each priority of a topic has its own clock, and a change of priority must not restart that clock.
-void move_unsuccessful_runs(std::uint64_t job, TopicProgress& from, TopicProgress& to) {
-  const TopicProgress::Unsuccessful& old = from.failures->unsuccessful;
-  if (old.jobs.contains(job)) {
-    TopicProgress::Unsuccessful& clock = to.failures.edit().unsuccessful;
+void move_unsuccessful_runs(std::uint64_t job, const LaneSet& from, const LaneSet& to) {
+  const TopicProgress::Unsuccessful& old = from.progress.failures->unsuccessful;
+  if (old.jobs.contains(job) && old.successes == from.successes()) {
+    to.progress.follow_successes(to.successes());
+    TopicProgress::Unsuccessful& clock = to.progress.failures.edit().unsuccessful;
     clock.runs = std::max(clock.runs, old.runs);
     clock.age = std::max(clock.age, old.age);
-    if (clock.looked_at == kNever) {
-      clock.looked_at = old.looked_at;
-      clock.successes = old.successes;
-    }
-    to.note_unsuccessful(job);
+    if (clock.looked_at == kNever) clock.looked_at = old.looked_at;
+    to.progress.note_unsuccessful(job);
   }
-  from.on_job_left(job);
+  from.progress.on_job_left(job);
 }
 
 }  // namespace
@@ -83,7 +81,7 @@ void JobAmender::set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::
     waiting_.rerouted().return_to_lane(job->number);
     job->extended.edit().priority = job->priority = priority;
     Lane& to = queues_.admit(job->lane_name());
-    move_unsuccessful_runs(job->number, from.lane_set.progress, to.lane_set.progress);
+    move_unsuccessful_runs(job->number, from.lane_set, to.lane_set);
     if (job->stored() && !std::exchange(to.stored, true))
       Journal::put_lane(turn, to.number, to.name());
     if (job->waits()) {

@@ -24,21 +24,21 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
   finisher_.mark_if_stopped(turn, *job);
-  TopicProgress& progress = queues_.lane(job->lane).lane_set.progress;
+  const LaneSet& topic = queues_.lane(job->lane).lane_set;
   const auto took = turn.wall - job->started.value_or(turn.wall);
   if (job->extended) {
     ExtendedState& extended = job->extended.edit();
     extended.silent_ends = extended.crashes = extended.hand_backs = 0;
     if (extended.ends_as) {
       if (extended.stop_cause == FactKind::kDeadline)
-        progress.on_failure(turn.mono, took, job->number);
+        topic.on_failure(turn.mono, took, job->number);
       storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
       return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as, *job));
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
-  if (is_terminal(job->state) || job->waits()) return progress.on_success();
-  progress.on_failure(turn.mono, took, job->number, done.retry_after && job->attempts == 0);
+  if (is_terminal(job->state) || job->waits()) return topic.progress.on_success();
+  topic.on_failure(turn.mono, took, job->number, done.retry_after && job->attempts == 0);
   ++job->attempts;
   job->error = added ? Bytes(done.error) : outputs_error(added.error());
   job->traceback = done.traceback;

@@ -66,9 +66,8 @@ void JobRequeuer::hand_back(Turn& turn, const JobPtr& job, std::optional<Millis>
   const auto pause = after.value_or(pause_after(extended.hand_backs, lane.queue->spec));
   if (!after) {
     const auto ran = std::max(turn.wall - job->started.value_or(turn.wall), Micros{0});
-    TopicProgress& progress = lane.lane_set.progress;
-    progress.on_failure(turn.mono, ran, job->number);
-    MonoTime& until = progress.failures.edit().loops_until;
+    lane.lane_set.on_failure(turn.mono, ran, job->number);
+    MonoTime& until = lane.lane_set.progress.failures.edit().loops_until;
     if (extended.hand_backs > 1)
       until = std::max<MonoTime>(until, turn.mono + pause + ran + kReturnsWithin);
   }

@@ -86,7 +86,7 @@ void LostRuns::count_loss(Turn& turn, const JobPtr& job) {
   if (!active_.at(job->number).is_remote) ++extended.silent_ends;
   if (extended.alone) ++extended.crashes;
   const Lane& lane = queues_.lane(job->lane);
-  lane.lane_set.progress.on_failure(turn.mono, turn.wall - job->dispatch->started, job->number);
+  lane.lane_set.on_failure(turn.mono, turn.wall - job->dispatch->started, job->number);
   const auto most = lane.queue->spec.max_crashes;
   // Consumers of release 0.1 run nothing alone.
   const bool too_often = extended.alone
@@ -106,8 +106,8 @@ void LostRuns::on_returned(Turn& turn, const ActiveJob& active, bool started) {
     if (const Job& job = *active.job; job.extended->ends_as
                                           ? job.extended->stop_cause == FactKind::kDeadline
                                           : job.delivery_log->entries.size() > 1) {
-      TopicProgress& progress = queues_.lane(job.lane).lane_set.progress;
-      progress.on_failure(turn.mono, turn.wall - job.dispatch->started, job.number);
+      const LaneSet& topic = queues_.lane(job.lane).lane_set;
+      topic.on_failure(turn.mono, turn.wall - job.dispatch->started, job.number);
     }
   } else if (was_resumed(*active.job)) {
     log_lost(turn, active, LossProof::kNone, false);
