@@ -115,8 +115,12 @@ struct AskedOwner {
   NodeId owner{};
   bool has_own_jobs =
       false;  // The node has handed jobs over to `owner`, and still knows their IDs.
+  // The node's heir_version() when it first did so. A later hand-over by `owner` may move the jobs.
+  std::uint64_t heir_version = 0;
 
-  void fields(auto& f) { f.id(owner).later(has_own_jobs, false); }
+  void fields(auto& f) {
+    f.id(owner).later(has_own_jobs, false).later(heir_version, std::uint64_t{0});
+  }
 };
 
 // The work that `host` has had before it began to use `set`. See succession/owed_work.h.

@@ -68,6 +68,7 @@ class World final {
   void plan_inherited();
   void plan_adds();
   void add_keyed_burst();
+  void add_unique_twice(MachineNumber adder, Nanos gap);
   void add_soon(const std::vector<Tag>& tags, MachineNumber adder, bool look_up, Nanos delay);
   void add(const std::vector<Tag>& tags, MachineNumber adder, bool look_up);
   bool forgotten(const Ledger::Tracked& tracked);

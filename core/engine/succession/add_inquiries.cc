@@ -17,7 +17,8 @@ void AddInquiries::open(const Now& now) {
   for (const AskedOwner& asked : where_.asked_owners()) {
     sources_[asked.owner] = {
         .asked_until = now.mono + (asked.has_own_jobs ? Millis{} : job::kIdKept),
-        .has_own_jobs = asked.has_own_jobs};
+        .has_own_jobs = asked.has_own_jobs,
+        .heir_version = asked.heir_version};
   }
 }
 
@@ -29,7 +30,8 @@ void AddInquiries::begin(const Now& now, const NodeId& owner) {
 }
 
 // The duty lasts only by prolong().
-void AddInquiries::on_keys_handed_over(Turn& turn, const NodeId& successor) {
+void AddInquiries::ask_about_own_keys(Turn& turn, const NodeId& successor,
+                                      std::uint64_t heir_version) {
   if (!where_.knows_adds(successor)) {
     if (too_old_.insert(successor).second)
       warn_of_duplicates(turn, where_.name_of(successor), "runs a release before 0.5");
@@ -37,11 +39,15 @@ void AddInquiries::on_keys_handed_over(Turn& turn, const NodeId& successor) {
   }
   Source& source = sources_[successor];
   // The running duty covers more, and must not be cut short.
-  if (source.asked_until != MonoTime::min() && !source.has_own_jobs) return;
+  const bool is_running = source.asked_until != MonoTime::min();
+  if (is_running && !source.has_own_jobs) return;
+  // Earlier keys may have moved on to the successor's heir, but a lost heir must not delay each run.
+  const bool follows_heir = is_running && where_.is_there(where_.last_heir(successor));
+  source.heir_version = follows_heir ? std::min(source.heir_version, heir_version) : heir_version;
   source.asked_until = turn.mono;
   source.keyless_at = MonoTime::min();
   source.has_own_jobs = true;
-  static_cast<void>(where_.set_asked({successor, true}, true));
+  static_cast<void>(where_.set_asked({successor, true, source.heir_version}, true));
 }
 
 bool AddInquiries::can_answer(const NodeId& owner) const {
@@ -128,7 +134,7 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
 bool AddInquiries::follows(const NodeId& asked, const Source& source, const NodeId& heir,
                            std::uint64_t heir_version) const {
   return !heir.is_zero() && heir != self_ &&
-         heir_version > where_.heir_version(source.has_own_jobs ? self_ : asked);
+         heir_version > (source.has_own_jobs ? source.heir_version : where_.heir_version(asked));
 }
 
 void AddInquiries::follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write) {
@@ -138,10 +144,12 @@ void AddInquiries::follow_duty(Turn& turn, const NodeId& owner, Source& source, 
   if ((is_set_ || source.has_own_jobs) && turn.mono >= source.asked_until && can_answer(asked))
     prolong(turn, owner);
   const NodeId next = where_.last_heir(asked);
-  if (turn.mono < source.asked_until && follows(owner, source, next, where_.heir_version(asked))) {
+  const auto version = where_.heir_version(asked);
+  if (turn.mono < source.asked_until && follows(owner, source, next, version)) {
     if (!source.has_own_jobs) sources_[next].asked_until = source.asked_until;
-    if (source.has_own_jobs && std::exchange(source.followed_to, next) != next)
-      on_keys_handed_over(turn, next);
+    // The heir has no keys yet when the hand-over begins. The record changes again at the end.
+    if (source.has_own_jobs && std::exchange(source.followed_version, version) != version)
+      ask_about_own_keys(turn, next, source.heir_version);
   }
   if (turn.mono >= source.asked_until && may_write && where_.set_asked({owner}, false))
     source.asked_until = MonoTime::min();
@@ -205,7 +213,7 @@ void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
 
 void AddInquiries::on_answer(Turn& turn, const NodeId& asked, Source& source,
                              const Result<call::FindAdds::Found>& found) {
-  const auto sent = std::exchange(source.sent, {});
+  auto sent = std::exchange(source.sent, {});
   if (!found) {
     source.waiting.insert(source.waiting.begin(), sent.begin(), sent.end());
     return source.calls.pause_until(turn.mono + kReviewInquiriesEvery);
@@ -218,7 +226,8 @@ void AddInquiries::on_answer(Turn& turn, const NodeId& asked, Source& source,
     const auto& match = found->matches[i];
     auto& known = sent[i].inquiry->matches[sent[i].job];
     if (match.has_id || (match.key_holder && !known.has_id)) known = match;
-    if (asks_heir && !sent[i].question.key.empty() && !known.key_holder) {
+    if (asks_heir && !sent[i].question.key.empty() && !known.key_holder &&
+        sent[i].followed.emplace(asked, found->heir_version).second) {
       sources_[found->heir].waiting.push_back(sent[i]);
     } else {
       close_question(turn, *sent[i].inquiry);

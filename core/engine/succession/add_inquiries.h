@@ -39,7 +39,9 @@ class AddInquiries final {
   // From now on, adds ask `owner` or its successor.
   void begin(const Now& now, const NodeId& owner);
   // This node has handed over jobs that hold unique keys.
-  void on_keys_handed_over(Turn& turn, const NodeId& successor);
+  void on_keys_handed_over(Turn& turn, const NodeId& successor) {
+    ask_about_own_keys(turn, successor, where_.heir_version(self_));
+  }
   bool is_active() const { return !sources_.empty() || has_other_duties(); }
   // Implements job::JobAdmission::Inquire.
   job::InquiryPtr inquire(const std::vector<NewJob>& jobs, bool about_ids);
@@ -56,13 +58,16 @@ class AddInquiries final {
     std::size_t job = 0;
     call::FindAdds::Question question;
     bool needs_online_owner = false;  // The add does not wait for an owner that is offline.
+    // The heir records that have led here. Heirs can name each other in a circle.
+    std::set<std::pair<NodeId, std::uint64_t>> followed{};
   };
   struct Source {
     MonoTime asked_until = MonoTime::min();  // Afterwards, only a hold causes questions.
     std::deque<Item> waiting{};
     std::vector<Item> sent{};
-    bool has_own_jobs = false;  // See AskedOwner.
-    NodeId followed_to{};       // The owner has handed those jobs on to this node.
+    bool has_own_jobs = false;  // See AskedOwner for these two.
+    std::uint64_t heir_version = 0;
+    std::uint64_t followed_version = 0;  // The owner's last heir record that has been followed.
     CallSeries calls{};
     bool is_given_up = false;
     MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this node.
@@ -72,6 +77,7 @@ class AddInquiries final {
     return places_.has_keys() || !owing_.all().empty() || !owing_.asked_owners().empty();
   }
   std::map<NodeId, Item> questions_about(const call::FindAdds::Question& question) const;
+  void ask_about_own_keys(Turn& turn, const NodeId& successor, std::uint64_t heir_version);
   void follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write);
   bool can_answer(const NodeId& owner) const;
   void prolong(const Now& now, const NodeId& owner);

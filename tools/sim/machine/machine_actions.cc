@@ -40,7 +40,7 @@ std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 
 void Machine::carry_out(TurnOutput output) {
   for (auto& commit : output.commits) {
-    world_.ledger.rows_stored(commit.batch);
+    world_.ledger.rows_stored(plan_.number, commit.batch);
     process_->disk.submit(std::move(commit));
   }
   process_->disk.add_reads(std::move(output.reads));

@@ -69,6 +69,15 @@ void World::give_own_key(JobPlan& plan) {
   if (plan.key.empty()) plan.not_before = Millis{random_.between(1000, 15'000)};
 }
 
+// The first job is delayed, so the second add usually meets the first job's unique key.
+void World::add_unique_twice(MachineNumber adder, Nanos gap) {
+  JobPlan plan = plan_job();
+  plan.key.clear();
+  give_own_key(plan);
+  plan.id.reset();
+  for (const Nanos delay : {Nanos{}, gap}) add_soon({ledger_.track(plan).plan.tag}, adder, false, delay);
+}
+
 // Every program adds a few jobs with keys within the next seconds.
 void World::add_keyed_burst() {
   for (MachineNumber adder = 1; adder < scenario_.nodes; ++adder) {

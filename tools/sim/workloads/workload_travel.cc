@@ -76,6 +76,7 @@ void World::plan_setbacks() {
     const auto begins = moment();
     const MonoTime ends = begins + Millis{random_.between(1, 3000)};
     events_.at(begins, [=, this] { hand_over_until(from, heir, ends); });
+    events_.at(begins, [=, this] { add_unique_twice(from, ends - begins); });
   }
 }
 

@@ -123,6 +123,33 @@ TEST_CASE("A node heeds the unique keys of the jobs that it has handed over") {
   CHECK(w.owner.peer->store()->job_transfer->where().asked_owners().empty());
 }
 
+TEST_CASE("A node heeds a handed-over key that has moved on, also after its own next hand-over") {
+  TravelWorld w;
+  TestPeer& third = w.add(3, true);
+  w.meet();
+  const auto hand_over = [&](TestPeer& from, const TestPeer& to) {
+    const call::HandOver go{call::HandOver::Step::kGo, to.id().hex()};
+    REQUIRE(w.until([&] { return w.headway(from, go)->awaited.empty(); }));
+    w.headway(from, call::HandOver{call::HandOver::Step::kStay}).value();
+  };
+  const auto job_with_key = [](const char* key) {
+    NewJob job = new_job();
+    job.extras.edit().unique = key;
+    return job;
+  };
+  const JobId holder = w.add_at(w.owner, job_with_key("once"));
+  hand_over(w.owner, w.other);
+  w.owner.cut = true;
+  hand_over(w.other, third);
+  const bool returns = GENERATE(false, true);
+  if (returns) hand_over(third, w.other);  // The two heirs now name each other.
+  w.owner.cut = false;
+  hand_over(w.owner, w.other);
+  if (GENERATE(false, true)) w.start_again(w.owner);
+  CHECK(w.add_at(w.owner, job_with_key("once")) == holder);
+  CHECK(w.add_at(w.owner, job_with_key("new")) != holder);
+}
+
 TEST_CASE("Only a success at the successor keeps a handed-over key with unique_after") {
   TravelWorld w;
   NewJob job = new_job();
