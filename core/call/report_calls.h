@@ -40,6 +40,14 @@ struct NodeReport {
       f.text(topics, limits::kTopicBytes).number(slots).number(running).later(is_async, false);
     }
   };
+  struct Store {
+    NodeId id{};
+    std::string name{}, endpoint{};
+
+    void fields(auto& f) {
+      f.id(id).text(name, limits::kNameBytes).text(endpoint, limits::kEndpointBytes);
+    }
+  };
 
   std::vector<Consumer> consumers{};
   Disk disk{};
@@ -52,13 +60,18 @@ struct NodeReport {
   Bytes security{};  // An encoded SecurityReport. Empty from release 0.3.
   // The store has just restarted, and misses earlier workers. Those may be leaves that still run jobs.
   bool awaits_leaves = false;
-  std::vector<NodeId> namesakes{};  // The offline stores whose name or address this store has.
+  std::vector<NodeId> namesakes{};     // The offline stores whose name or address this store has.
+  std::vector<NodeId> unmet_stores{};  // The offline stores that only other nodes have met.
+  // The stores that a leaf has served for a while, if there are several.
+  std::vector<Store> served_stores{};
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
     f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
     f.later(progress, Bytes{}).later(security, Bytes{}).later(awaits_leaves, false);
     f.later_if(!namesakes.empty(), [&] { f.ids(namesakes, limits::kMembers); });
+    f.later_if(!unmet_stores.empty(), [&] { f.ids(unmet_stores, limits::kMembers); });
+    f.later_if(!served_stores.empty(), [&] { f.list(served_stores, limits::kMembers); });
   }
 };
 

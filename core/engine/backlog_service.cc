@@ -118,8 +118,8 @@ void BacklogService::describe_owners(std::map<NodeId, OwnerInfo>& all) const {
     owner.revoked = owner.away && is_revoked_owner(told, node_.config);
     if (owner.away && settings_.is_retired(*id)) all.erase(*id);
   });
-  for (const auto& [id, name] : parts_.namesakes) {
-    if (!settings_.is_retired(id)) all.try_emplace(id, OwnerInfo{id, name, true});
+  for (const auto& [id, store] : parts_.replaced_stores) {
+    if (!settings_.is_retired(id)) all.try_emplace(id, OwnerInfo{id, store.name, true});
   }
 }
 

@@ -25,7 +25,7 @@ Result<void> check_store_record(const call::ChangeSetting& call, const StorePart
     return refuse("the name must end with a node's ID, as 32 lower-case hex digits");
   }
   const auto* member = store.node.membership.find(*id);
-  if (store.settings.table().find(call.name) == nullptr && !store.namesakes.contains(*id) &&
+  if (store.settings.table().find(call.name) == nullptr && !store.replaced_stores.contains(*id) &&
       (member == nullptr || !member->about().has_store)) {
     return refuse("no store has this ID");
   }

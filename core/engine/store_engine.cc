@@ -142,14 +142,14 @@ bool StoreEngine::takes(wire::Kind kind) {
   using enum wire::Kind;
   const bool for_owner = kind == kWindowState || kind == kJobDone || kind == kJobHandBack ||
                          kind == kJobClaims || kind == kJobReport || kind == kJobFence;
-  return for_owner || kind == kNamesake || is_setting_kind(kind) || is_marks_kind(kind) ||
+  return for_owner || kind == kReplacedStore || is_setting_kind(kind) || is_marks_kind(kind) ||
          is_stream_kind(kind);
 }
 
 bool StoreEngine::receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {
   if (is_setting_kind(kind)) return parts_.settings.receive(turn_.mono, from, kind, in);
-  if (kind == wire::Kind::kNamesake) {
-    namesakes_.receive(in);
+  if (kind == wire::Kind::kReplacedStore) {
+    replaced_stores_.receive(in);
     return true;
   }
   if (is_marks_kind(kind)) {
@@ -251,7 +251,7 @@ void StoreEngine::end_turn(bool can_send) {
                                 parts_.scheduler->holds_jobs());
   transfer_.follow_hand_over(*this);
   backlog_.end_turn();
-  namesakes_.end_turn();
+  replaced_stores_.end_turn();
   if (!parts_.scheduler->holds_jobs()) parts_.job_transfer->plan(turn_);
   workflows_.follow_facts();
   whole_workflows_.resume_retries();

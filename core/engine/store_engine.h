@@ -15,8 +15,8 @@
 #include "core/engine/generation_service.h"
 #include "core/engine/history/history_service.h"
 #include "core/engine/job_service.h"
-#include "core/engine/namesake_watch.h"
 #include "core/engine/queue_service.h"
+#include "core/engine/replaced_stores.h"
 #include "core/engine/schedule_service.h"
 #include "core/engine/setting_service.h"
 #include "core/engine/transfer_service.h"
@@ -110,7 +110,7 @@ class StoreEngine final : public StorePort {
   QueueService queues_{parts_};
   JobService jobs_{parts_};
   BacklogService backlog_{parts_};
-  NamesakeWatch namesakes_{parts_};
+  ReplacedStores replaced_stores_{parts_};
   DurableService durables_{parts_};
   TransferService transfer_{parts_};
   WorkflowService workflows_{parts_};

@@ -17,6 +17,16 @@
 
 namespace headrace {
 
+// An offline store that another store may have replaced. See replaced_stores.h.
+struct ReplacedStore {
+  // The new store has the old store's address or name, or a worker's owner is still the old store.
+  enum class Sign : std::uint8_t { kAddress, kName, kOwner };
+
+  NodeId id{};
+  Sign sign = Sign::kAddress;
+  std::string name{};  // Empty if it is not known.
+};
+
 struct StoreParts {
   NodeContext& node;
   CallRouter& router;
@@ -39,8 +49,7 @@ struct StoreParts {
   // owner's record, so that it survives a failover.
   std::map<std::string, WallTime> failing_topics{};
   job::HangLimits hanging_topics{};  // Stored in the same way.
-  // The offline stores whose name or address this store has, each with its probable name.
-  std::map<NodeId, std::string> namesakes{};
+  std::map<NodeId, ReplacedStore> replaced_stores{};
 };
 
 // The base of the services, each of which connects one subject to calls, records and membership.

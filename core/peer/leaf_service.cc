@@ -62,7 +62,7 @@ bool LeafService::accepts(wire::Kind kind) {
   using enum wire::Kind;
   switch (kind) {
     case kRevocations:
-    case kNamesake:
+    case kReplacedStore:
     case kWindowState:
     case kBlob:
     case kJobDone:

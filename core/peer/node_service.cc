@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/timers/leases.h"
 #include "core/engine/move_report.h"
+#include "core/engine/replaced_stores.h"
 #include "core/engine/store_parts.h"
 #include "core/peer/add_readiness.h"
 
@@ -74,6 +75,20 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadMetric
   return list.all();
 }
 
+// `status` compares these stores with the members, so gossip gets time to spread a new store.
+std::vector<call::NodeReport::Store> served_stores(const NodeContext& leaf) {
+  constexpr std::chrono::seconds kKnownToAllAfter{10};
+  std::vector<call::NodeReport::Store> stores;
+  for (const MemberRecord& member : leaf.membership.members()) {
+    const wire::Description& about = member.about();
+    if (about.has_store && member.state == MemberState::kAlive &&
+        leaf.turn.mono - member.since >= kKnownToAllAfter)
+      stores.push_back({member.id(), about.name, about.control_endpoint});
+  }
+  if (stores.size() == 1) stores.clear();
+  return stores;
+}
+
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport& call) {
   using Probe = call::ReadReport::Probe;
   const PeerConfig& config = parts.node.config;
@@ -95,8 +110,12 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
     report.outbox = call::to_body(parts.store->relay->info(parts.node.turn.mono, {}));
     report.move = call::to_bytes(report_move(*parts.store));
     report.awaits_leaves = awaits_leaves(parts.node, *parts.store);
-    for (const auto& [store, name] : parts.store->namesakes) report.namesakes.push_back(store);
+    for (const auto& [id, store] : parts.store->replaced_stores) {
+      if (store.sign != ReplacedStore::Sign::kOwner) report.namesakes.push_back(id);
+      if (is_unmet(*parts.store, id)) report.unmet_stores.push_back(id);
+    }
   }
+  if (config.is_leaf()) report.served_stores = served_stores(parts.node);
   auto facts = parts.progress.report();
   if (parts.store != nullptr) facts.workflows = parts.store->owner->statistics().workflows();
   if (call.probe == Probe::kAdd)

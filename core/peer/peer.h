@@ -164,6 +164,7 @@ class Peer final : private NodePort {
   void follow(const MemberRestarted& restart);
   void follow(const AdvertChanged& change);
   void reach(const NodeId& node, bool moved = false);
+  void tell_of_replaced_stores(const NodeId& changed);
   void publish_advert();
 
   // peer_mail.cc

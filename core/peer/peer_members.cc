@@ -110,7 +110,7 @@ void Peer::follow(const MemberChanged& change) {
     intake_.forget(turn_, id);
   }
   if (engine_) engine_->on_member(id, liveness);
-  if (liveness != Liveness::kUp) tell_of_namesakes(node_, id);
+  if (liveness != Liveness::kUp) tell_of_replaced_stores(id);
   if (liveness == Liveness::kUp) {
     follow(AdvertChanged{id, 0});
   } else if (liveness == Liveness::kForgotten || (liveness == Liveness::kDown && !node_.config.is_leaf())) {
@@ -148,10 +148,15 @@ void Peer::follow(const AdvertChanged& change) {
   node_.owners.set(change.id, advert->role);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
-  tell_of_namesakes(node_, change.id);
+  tell_of_replaced_stores(change.id);
   if (node_.config.is_leaf() || node_.membership.is_leaf(change.id)) return;
   node_.events.set_member(change.id, member->life->incarnation, advert->level(),
                           advert->registrations);
+}
+
+void Peer::tell_of_replaced_stores(const NodeId& changed) {
+  const auto& owner = router_.routing().choice().chosen();
+  headrace::tell_of_replaced_stores(node_, changed, owner && !engine_ ? *owner : NodeId{});
 }
 
 void Peer::publish_advert() {

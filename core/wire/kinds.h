@@ -30,8 +30,8 @@ enum class Kind : std::uint8_t {
   // Between the hosts of a replica set: core/replica/messages.h.
   kReplica = 17,
 
-  // To a store, control lane: core/engine/namesake_watch.h.
-  kNamesake = 18,
+  // To a store, control lane: core/engine/replaced_stores.h.
+  kReplacedStore = 18,
 
   // Windows of job queues.
   kAnnounce = 20,     // owner to consumer, control

@@ -66,10 +66,10 @@ enum class Feature : std::uint8_t {
   kCancelCalls = 5,  // A node drops a read whose caller has given up.
 
   kOwedWork = 6,  // A host declares its earlier work to its replica set, which waits for that work.
-  kMovedHistory = 6,  // An owner takes all retained jobs of a retiring store, with their results.
-  kNamesakes = 6,     // A store wants to know of offline stores with its name or address.
-  kLargeAdds = 6,     // A node takes a client's add that is too large for one message.
-  kUniqueAfter = 6,   // An owner obeys `unique_after`, and passes a key to an arriving retry.
+  kMovedHistory = 6,    // An owner takes all retained jobs of a retiring store, with their results.
+  kReplacedStores = 6,  // A store wants to know of offline stores that it may have replaced.
+  kLargeAdds = 6,       // A node takes a client's add that is too large for one message.
+  kUniqueAfter = 6,     // An owner obeys `unique_after`, and passes a key to an arriving retry.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

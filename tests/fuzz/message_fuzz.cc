@@ -9,7 +9,7 @@
 #include "core/call/calls.h"
 #include "core/call/event_row.h"
 #include "core/context/node_advert.h"
-#include "core/engine/namesake_watch.h"
+#include "core/engine/replaced_stores.h"
 #include "core/event/registration/registration_advert.h"
 #include "core/event/route.h"
 #include "core/job/messages.h"
@@ -315,7 +315,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::AnswerMessage>(input);
   whole<wire::WaitCause>(input);
   whole<wire::ClientWarning>(input);
-  whole<Namesake>(input);
+  whole<ReplacedStore>(input);
   whole<CallOnBehalf>(input);
   whole<RevocationsMessage>(input);
   whole<wire::ClientEventMessage>(input);

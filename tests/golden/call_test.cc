@@ -153,6 +153,8 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(to_hex(call::to_bytes(waiting)) == to_hex(golden("progress_with_workflows_body")));
   const call::NodeReport inodes{{{"a", 4, 3, true}}, {.inodes = 100, .free_inodes = 7}};
   CHECK(to_hex(call::to_bytes(inodes)) == to_hex(golden("report_with_inodes_body")));
+  const call::NodeReport stores{.namesakes = {kTwo}, .unmet_stores = {kTwo}, .served_stores = {{kTwo, "a", "e"}}};
+  CHECK(to_hex(call::to_bytes(stores)) == to_hex(golden("report_with_stores_body")));
   const call::ProgressReport syncs{.tables = {{"t", 2, "e"}}, .syncs = {30, {3}}, .recent_sync_micros = 9};
   CHECK(to_hex(call::to_bytes(syncs)) == to_hex(golden("progress_with_syncs_body")));
   const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};

@@ -1,7 +1,7 @@
 // The bytes by which nodes tell each other whether their shared records are up to date.
 #include "core/call/large_add.h"
 #include "core/context/node_advert.h"
-#include "core/engine/namesake_watch.h"
+#include "core/engine/replaced_stores.h"
 #include "core/router/caller_identity.h"
 #include "core/wire/call.h"
 #include "core/wire/settings.h"
@@ -57,11 +57,12 @@ TEST_CASE("A large add has the bytes of the specification") {
   }
 }
 
-TEST_CASE("The report of a namesake has the bytes of the specification") {
-  auto in = check_bytes("namesake", Kind::kNamesake, Namesake{kOne, true});
-  Namesake read;
+TEST_CASE("The report of a replaced store has the bytes of the specification") {
+  const ReplacedStore store{kOne, ReplacedStore::Sign::kName, "a"};
+  auto in = check_bytes("replaced_store", Kind::kReplacedStore, store);
+  ReplacedStore read;
   REQUIRE(decode(in, read));
-  CHECK((read.store == kOne && read.has_name));
+  CHECK((read.id == kOne && read.sign == store.sign && read.name == "a"));
 }
 
 TEST_CASE("A call on behalf of a client has the bytes of the specification") {

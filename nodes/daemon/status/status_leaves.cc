@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "core/base/shell_word.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -39,6 +41,20 @@ Trouble unreached_store(const Member& store, const std::vector<const Member*>& l
             "journalctl -u 'headrace*' --grep 'cannot connect to node|refuses this leaf'"}}};
 }
 
+Trouble separate_store(const call::NodeReport::Store& store, const Member& leaf,
+                       const Member& own_store) {
+  const std::string name = printable(store.name);
+  return {"cluster.split",
+          Severity::kWarning,
+          name,
+          "The leaf " + leaf.name + " also works for the store " + name + " at " +
+              printable(store.endpoint) + ", which has not joined this cluster. That store " +
+              "has its own queues, keys and schedules, so a schedule can fire twice. If the " +
+              "two clusters should stay separate, give each its own workers.",
+          {{"To merge them, restart " + name + " with this option",
+            "headrace node --join " + shell_word(own_store.endpoint)}}};
+}
+
 }  // namespace
 
 std::vector<Trouble> find_unserved_leaves(const Survey& survey, const Criteria& criteria) {
@@ -63,6 +79,27 @@ std::vector<Trouble> find_unserved_leaves(const Survey& survey, const Criteria& 
         leaves.push_back(leaf->second);
     }
     if (!leaves.empty()) troubles.push_back(unreached_store(store, leaves));
+  }
+  return troubles;
+}
+
+std::vector<Trouble> find_separate_stores(const Survey& survey, const Criteria& /*criteria*/) {
+  std::set<NodeId> known;
+  const Member* own_store = nullptr;
+  for (const SurveyedNode& node : survey.nodes) {
+    const Member& member = node.member;
+    known.insert(member.id);
+    if (own_store == nullptr && member.has_store && is_live(member) &&
+        !is_replica_set(survey, member))
+      own_store = &member;
+  }
+  std::vector<Trouble> troubles;
+  for (const SurveyedNode& node : survey.nodes) {
+    if (!node.report || own_store == nullptr) continue;
+    for (const auto& store : node.report->served_stores) {
+      if (known.insert(store.id).second)
+        troubles.push_back(separate_store(store, node.member, *own_store));
+    }
   }
   return troubles;
 }

@@ -10,7 +10,7 @@ namespace headrace::status {
 namespace {
 
 bool runs_without_systemd(const Member& member) {
-  return supports(member.protocol_level, Feature::kNamesakes) &&
+  return supports(member.protocol_level, Feature::kReplacedStores) &&
          !member.tags.contains(std::string(kServiceTag));
 }
 

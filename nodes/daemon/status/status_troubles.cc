@@ -74,6 +74,12 @@ class TroubleFinder final : Finder {
     return found == survey_.nodes.end() ? nullptr : &*found;
   }
 
+  bool is_known_only_to_workers(const OwnerInfo& owner) const {
+    return std::ranges::any_of(survey_.nodes, [&](const SurveyedNode& node) {
+      return node.report && std::ranges::count(node.report->unmet_stores, owner.id) > 0;
+    });
+  }
+
   bool hosts_a_set(const OwnerInfo& owner) const {
     return std::ranges::any_of(survey_.replica_sets, [&](const ReplicaSetInfo& set) {
       return std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
@@ -130,6 +136,11 @@ class TroubleFinder final : Finder {
       const std::string& name = namesake->member.name;
       message += " Another node named " + name + " is online" +
                  (name == owner.name ? "" : " at its address") + ", with another data directory.";
+    }
+    if (is_known_only_to_workers(owner)) {
+      message +=
+          " No running store has its settings, so the schedules, queue options and failure hooks "
+          "of its workers do not apply until it rejoins this cluster or is forgotten.";
     }
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {

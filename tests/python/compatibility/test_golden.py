@@ -246,7 +246,7 @@ EXPECTED = {
     "call_on_behalf": [[200, "jo", "client", ["a"], b"\x92\x65\x05"]],
     "client_warning": [[202, 8, b"no"]],
     "large_add": [[203, 5, 9]],
-    "namesake": [[18, ONE, True]],
+    "replaced_store": [[18, ONE, 1, "a"]],
     "cancel_call": [[201, 5]],
     "client_alive": [[100]],
     "call_hello": [[101, 5]],
@@ -273,6 +273,9 @@ EXPECTED = {
     ],
     "wait_of_a_topic_body": [[17, "q", 300, 2, 0, "d", "a", TWO, "e", True]],
     "report_with_inodes_body": [[[["a", 4, 3, True]], [0, 0, 0, False, b"", 0, 100, 7], None, b""]],
+    "report_with_stores_body": [
+        [[], [0, 0, 0, False], None, *[b""] * 5, False, [TWO], [TWO], [[TWO, "a", "e"]]]
+    ],
     "progress_with_syncs_body": [
         [[], [], None, "", bytes(16), [[], [], 0, []], [["t", 2, "e"]], [30, 3] + [0] * 13, 9]
     ],

@@ -1,4 +1,4 @@
-"""The only store restarts on an empty directory, as when its volume is not mounted."""
+"""The only store restarts on an empty directory, as when its disk is lost or not mounted."""
 
 # ruff: noqa: F811 - the tests take the imported fixture `site`
 
@@ -6,6 +6,8 @@ import contextlib
 import json
 import shlex
 import sqlite3
+import time
+from functools import partial
 
 import headrace
 import pytest
@@ -26,7 +28,20 @@ def tick() -> None: ...
 
 @app.task
 def mail() -> None: ...
+
+@app.on_failure
+def alert(failure: headrace.TaskFailure) -> None: ...
 """
+
+
+def status(address):
+    done = run("status", "--json", "--timeout", "20s", "--node", address, code=None)
+    return json.loads(done.stdout)
+
+
+def has_run(address, topic):
+    with headrace.connect(address) as client:
+        return client.jobs.count(topic=topic, state="SUCCEEDED")
 
 
 @pytest.mark.parametrize(
@@ -41,32 +56,83 @@ def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(
     (site.folder / "shop.py").write_text(APP)
     database.touch()
 
-    def status():
-        done = run("status", "--json", "--timeout", "20s", "--node", address, code=None)
-        return json.loads(done.stdout)
-
     def replaced_store():
         """For a few seconds, a killed store may be reported as merely offline."""
-        trouble = troubles(status()).get("owner.offline")
+        trouble = troubles(status(address)).get("owner.offline")
         return trouble if trouble and "another data directory" in trouble["message"] else None
-
-    def has_run(topic):
-        with headrace.connect(address) as client:
-            return client.jobs.count(topic=topic, state="SUCCEEDED")
 
     with Daemon("--name", "anvil", "--data", site.folder / "right", listen=address) as first:
         options = ("--node", address, "--processes=1", "--database", f"sqlite:{database}")
         site.start(*options, leaf=leaf, app="shop:app")
-        wait_for(lambda: has_run("shop.tick"), DEADLINE)
+        wait_for(lambda: has_run(address, "shop.tick"), DEADLINE)
         if is_killed:
             first.kill()
     with Daemon("--name", name, "--data", site.folder / "empty", listen=address):
         trouble = wait_for(replaced_store, DEADLINE, interval=0.3)
-        assert trouble["severity"] == "critical"
+        assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
         assert "old data directory" in trouble["remedies"][0]["purpose"]
         run(*shlex.split(trouble["remedies"][-1]["command"])[1:], "--yes")
         with contextlib.closing(sqlite3.connect(database, timeout=DEADLINE)) as db, db:
             outbox.create(db)
             outbox.add(db, "shop.mail")
-        wait_for(lambda: has_run("shop.tick") and has_run("shop.mail"), DEADLINE, interval=0.2)
-        assert not troubles(status())
+        for topic in ("shop.tick", "shop.mail"):
+            wait_for(partial(has_run, address, topic), DEADLINE, interval=0.2)
+        assert not troubles(status(address))
+
+
+@pytest.mark.parametrize("leaf", [(), ("--leaf",)], ids=["member", "leaf"])
+def test_a_store_with_another_name_and_address_reports_the_store_that_workers_wait_for(site, leaf):
+    old, new = reserved_endpoint(), reserved_endpoint()
+    (site.folder / "shop.py").write_text(APP)
+    with Daemon("--name", "anvil", "--data", site.folder / "lost", listen=old) as first:
+        worker = site.start("--node", f"{old},{new}", leaf=leaf, app="shop:app")
+        wait_for(lambda: has_run(old, "shop.tick"), DEADLINE)
+        first.kill()
+    with Daemon("--name", "birch", "--data", site.folder / "empty", listen=new):
+        trouble = wait_for(
+            lambda: troubles(status(new)).get("owner.offline"), DEADLINE, interval=0.3
+        )
+        assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
+        assert "failure hooks of its workers do not apply" in trouble["message"]
+        assert "another data directory" not in trouble["message"]
+        run("host", "forget", "anvil", "--yes", "--node", new)
+        wait_for(lambda: has_run(new, "shop.tick"), DEADLINE, interval=0.2)
+        worker.wait_for_log("called no hook")
+        assert not troubles(status(new))
+
+
+def test_two_stores_that_only_share_a_leaf_are_reported_until_one_joins_the_other(site):
+    (site.folder / "shop.py").write_text(APP)
+    address = reserved_endpoint()
+    options = ("--name", "anvil", "--data", site.folder / "anvil")
+    with Daemon("--name", "birch", "--data", site.folder / "birch") as birch:
+        with Daemon(*options, listen=address):
+            site.start("--node", f"{birch.endpoint},{address}", leaf=("--leaf",), app="shop:app")
+            trouble = wait_for(
+                lambda: troubles(status(birch.endpoint)).get("cluster.split"),
+                DEADLINE,
+                interval=0.5,
+            )
+            assert (trouble["severity"], trouble["subject"]) == ("warning", "anvil")
+            assert address in trouble["message"]
+            assert troubles(status(address))["cluster.split"]["subject"] == "birch"
+        join = shlex.split(trouble["remedies"][0]["command"])[2:]
+        with Daemon(*options, *join, listen=address):
+            time.sleep(12)  # A leaf reports a store after 10 s.
+            assert not troubles(status(birch.endpoint))
+            assert not troubles(status(address))
+
+
+def test_a_worker_leaves_a_removed_schedule_alone_at_a_store_that_has_joined_the_old_one(site):
+    (site.folder / "shop.py").write_text(APP)
+    with Daemon("--name", "anvil", "--data", site.folder / "anvil") as anvil:
+        worker = site.start("--node", anvil.endpoint, leaf=("--leaf",), app="shop:app")
+        run("schedule", "remove", "shop.tick", "--node", anvil.endpoint)
+        options = ("--name", "birch", "--data", site.folder / "birch", "--join", anvil.endpoint)
+        with Daemon(*options) as birch, headrace.connect(birch.endpoint) as client:
+            birch.wait_for_log("met the leaf")
+            run("host", "retire", "anvil", "--yes", "--node", anvil.endpoint)
+            anvil.stop()
+            time.sleep(6)  # The worker looks at its stores every 2 s.
+            assert [one.state for one in client.schedules.list()] == ["removed"]
+            assert "declared its queues" not in worker.log()

@@ -206,7 +206,7 @@ TEST_CASE("A store takes exactly the message kinds in this table from a worker")
   std::set<unsigned> taken{
       12,  24, 25, 26, 27,  // Leave, and the messages of a leaf's link.
       16,                   // Revocations, which are signed.
-      18,                   // Namesake, because only leaves may remember a replaced store.
+      18,                   // ReplacedStore, because only leaves may remember such a store.
       21,  41, 43, 44, 46,
       50,        // WindowState, JobDone, JobHandBack, JobClaims, JobReport, JobFence.
       201,       // CancelCall, which ends only the worker's own reads.

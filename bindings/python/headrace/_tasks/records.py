@@ -114,7 +114,7 @@ def _store(
     Without `overrule`, the options of another worker stay for as long as that worker runs.
     """
     stored = dict(node.settings.items(_PREFIX, READY_WITHIN))
-    remain = False
+    remain, had_lost_hooks = False, False
     for topic, own in wanted.items():
         name = setting_name(_PREFIX, topic)
         record = stored[name] if isinstance(stored.get(name), dict) else {}
@@ -129,6 +129,14 @@ def _store(
             remain = True
         else:
             node.settings[name] = {**record, "topic": topic, "options": options, author: node.id}
+            had_lost_hooks |= not overrule and not record and "on_failure" in own
+    if had_lost_hooks:
+        _log.warning(
+            "task.hook_not_caught_up",
+            "the stores lacked the app's failure hooks, which apply from now on; jobs that have "
+            "failed meanwhile called no hook, so look for them with "
+            "`headrace job list --failed --everywhere`",
+        )
     return remain
 
 

@@ -226,7 +226,8 @@ def _run(
         warn_of_several_stores(app, node)
         prepare(node)
         app.declare_schedules(node)
-        new_stores = NewStoreWatch(node, declare_again)
+        queues = {*app._named_queues(), *options.queues, *options.limit}
+        new_stores = NewStoreWatch(node, queues, app._scheduled_topics(), declare_again)
         outcomes = Outcomes(node, app, options.drain)
         runner: Foreground | Supervisor
         if options.foreground:

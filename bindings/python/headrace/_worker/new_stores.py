@@ -3,22 +3,32 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from contextlib import suppress
 
 from .. import _log
-from .._headrace import Error, Node
+from .._headrace import Error, Forbidden, Node
 from .._threads import NativeThread
 
 _LOOK_EVERY = 2.0
 
 
 class NewStoreWatch:
-    """Stores that run at the same time share their records. A store on an empty directory has
-    none, so without this class its cluster would lack the app's queues, tasks and schedules.
+    """A store on an empty directory lacks the app's queues and schedules, unless that store has
+    joined an earlier one. The members cannot tell whether it has: a killed store counts as alive for
+    some seconds, and a leaf can serve stores that have never met. So this class asks the new store.
     """
 
-    def __init__(self, node: Node, declare: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        node: Node,
+        queues: Collection[str],
+        schedules: Collection[str],
+        declare: Callable[[], None],
+    ) -> None:
         self._node = node
+        self._queues = set(queues) - {"default"}
+        self._schedules = set(schedules)
         self._declare = declare
         self._informed = self._live_stores()
         self._look_at = time.monotonic() + _LOOK_EVERY
@@ -30,9 +40,7 @@ class NewStoreWatch:
             return
         self._look_at = time.monotonic() + _LOOK_EVERY
         stores = self._live_stores()
-        if stores & self._informed or not self._informed:
-            self._informed |= stores
-        elif stores:
+        if stores and not stores & self._informed:
             self._thread = NativeThread(lambda: self._inform(stores), "headrace-declare")
 
     def _live_stores(self) -> set[str]:
@@ -42,14 +50,24 @@ class NewStoreWatch:
             return set()
         return {one.id for one in members if one.has_store and one.state == "alive"}
 
+    def _is_app_missing(self) -> bool:
+        with suppress(Forbidden):  # The role worker can neither list nor create queues.
+            if self._queues and self._queues - set(self._node.queues):
+                return True
+        return bool(
+            self._schedules and self._schedules - {one.name for one in self._node.schedules.list()}
+        )
+
     def _inform(self, stores: set[str]) -> None:
         try:
-            self._declare()
+            if self._is_app_missing():
+                self._declare()
+                _log.warning(
+                    "worker.store_replaced",
+                    "the cluster's only store is a new one, so the worker has declared its queues, "
+                    "tasks and schedules again; run `headrace status` to see whether jobs wait in "
+                    "the old store",
+                )
         except Error:
             return  # The node may still wait for its old owner. `status` reports that owner.
         self._informed |= stores
-        _log.warning(
-            "worker.store_replaced",
-            "the cluster's only store is a new one, so the worker has declared its queues, tasks "
-            "and schedules again; run `headrace status` to see whether jobs wait in the old store",
-        )

@@ -84,6 +84,9 @@ class Project(App):
         for app in self._apps:
             app.declare_schedules(node)
 
+    def _scheduled_topics(self) -> set[str]:
+        return {topic for app in self._apps for topic in app._scheduled_topics()}
+
     def _named_queues(self) -> set[str]:
         of_tasks = (task.queue_name for task in declared_tasks().values())
         return {*super()._named_queues(), *of_tasks, *self._backend.queues}

@@ -230,10 +230,48 @@ TEST_CASE_METHOD(SeedWorld, "A worker tells a new store of the store that has ha
   owner.cut = true;
   advance(pause);
   TestPeer& fresh = add_stranger_at(owner);
-  const auto knows_old_store = [&] { return fresh.peer->store()->namesakes.contains(owner.id()); };
+  const auto knows_old_store = [&] {
+    return fresh.peer->store()->replaced_stores.contains(owner.id());
+  };
   REQUIRE(until(knows_old_store));
   start_again(fresh);  // The list is not stored.
   CHECK(until(knows_old_store));
+}
+
+TEST_CASE_METHOD(SeedWorld, "A worker uses a store at a new address once its owner is forgotten") {
+  const bool is_leaf = GENERATE(false, true);
+  const auto pause = GENERATE(as<std::chrono::seconds>{}, 0s, 20s, 25h);
+  CAPTURE(is_leaf, pause);
+  hand_over(other, true);
+  shut_down(other);
+  configure = [](PeerConfig& config) { config.seeds = {"c1", "c9"}; };
+  TestPeer& one = join_worker(3, is_leaf);
+  add_at(one);
+  REQUIRE(run(one, 1).size() == 1);
+  owner.cut = true;
+  pass(pause);
+  configure = [](PeerConfig& config) { config.seeds.clear(); };
+  TestPeer& fresh = add(9, true);
+  REQUIRE(meet_again(one, fresh));
+  const auto is_listed = [&] {
+    const auto view = call_at(fresh, call::ViewQueues{});
+    const auto old = std::ranges::find(view->owners, owner.id(), &OwnerInfo::id);
+    return old != view->owners.end() && old->away;
+  };
+  REQUIRE(until(is_listed));
+  write_off(owner, fresh);
+  advance(5s);
+  const auto id = add_at(one);
+  CHECK(run(one, 1, 1) == std::vector{id});
+}
+
+TEST_CASE_METHOD(SeedWorld, "A store that has met a worker's offline owner has not replaced it") {
+  TestPeer& one = join_worker(3, GENERATE(false, true));
+  add_at(one);
+  owner.cut = true;
+  if (GENERATE(false, true)) REQUIRE(restart(other));  // Only the shared records know the owner.
+  advance(1min);
+  CHECK(other.peer->store()->replaced_stores.empty());
 }
 
 TEST_CASE_METHOD(SeedWorld, "A worker abandons the jobs of a store that is away for a day") {
