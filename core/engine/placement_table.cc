@@ -235,8 +235,8 @@ std::uint64_t PlacementTable::version_of(const OrderWait& wait) const {
   return settings_.find(record_of(wait))->stamp.counter;
 }
 
-std::vector<AskedOwner> PlacementTable::asked_owners() const {
-  return read_all<AskedOwner>(settings_, std::string(kAskRecords) + self_.hex());
+std::vector<AskedOwner> PlacementTable::asked_owners(const NodeId& asker) const {
+  return read_all<AskedOwner>(settings_, std::string(kAskRecords) + asker.hex());
 }
 
 Result<void> PlacementTable::set_asked(const AskedOwner& asked, bool is_asked) {

@@ -189,7 +189,8 @@ class PlacementTable final {
   std::vector<OrderWait> waits() const;
   std::optional<OrderWait> find_wait(const NodeId& at, const NodeId& owner) const;
   std::uint64_t version_of(const OrderWait& wait) const;  // The record must exist.
-  std::vector<AskedOwner> asked_owners() const;           // Those of this node.
+  std::vector<AskedOwner> asked_owners(const NodeId& asker) const;
+  std::vector<AskedOwner> asked_owners() const { return asked_owners(self_); }
   std::vector<StayingIds> staying_ids() const;
   std::vector<OwedWork> owed_work() const;
   std::optional<OwedWork> find_owed_work(const NodeId& host, const NodeId& set) const;

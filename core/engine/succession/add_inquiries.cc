@@ -55,6 +55,16 @@ bool AddInquiries::can_answer(const NodeId& owner) const {
          where_.knows_adds(owner);
 }
 
+// An offline heir is left out, because the record may be older than this node's hand-over.
+std::vector<NodeId> AddInquiries::heirs_with_keys(const NodeId& owner) const {
+  std::vector<NodeId> heirs;
+  for (const AskedOwner& heir : where_.asked_owners(where_.successor(owner))) {
+    if (heir.has_own_jobs && heir.owner != self_ && where_.is_there(heir.owner))
+      heirs.push_back(heir.owner);
+  }
+  return heirs;
+}
+
 std::map<NodeId, AddInquiries::Item> AddInquiries::questions_about(
     const call::FindAdds::Question& question) const {
   std::map<NodeId, Item> items;
@@ -70,6 +80,9 @@ std::map<NodeId, AddInquiries::Item> AddInquiries::questions_about(
     // An owner keeps the IDs of the jobs that leave.
     const bool knows_id = (is_set_ || source.has_own_jobs) && holders.empty();
     if (has_key || !knows_id) items.try_emplace(owner, Item{{}, 0, question});
+    if (!has_key || !source.has_own_jobs) continue;
+    for (const NodeId& heir : heirs_with_keys(owner))
+      items.try_emplace(heir, Item{{}, 0, question});
   }
   return items;
 }
@@ -137,6 +150,17 @@ bool AddInquiries::follows(const NodeId& asked, const Source& source, const Node
          heir_version > (source.has_own_jobs ? source.heir_version : where_.heir_version(asked));
 }
 
+// The keys that `owner` no longer has may be at its heirs. The record of the last hand-over arrives
+// first. Its version becomes the new limit, so that a circle of heirs ends.
+void AddInquiries::pass_duty_on(Turn& turn, const NodeId& owner, const Source& source) {
+  const NodeId asked = where_.successor(owner), last = where_.last_heir(asked);
+  const auto version = where_.heir_version(asked);
+  auto heirs = heirs_with_keys(owner);
+  if (follows(owner, source, last, version)) heirs.push_back(last);
+  for (const NodeId& heir : heirs)
+    ask_about_own_keys(turn, heir, std::max(version, source.heir_version));
+}
+
 void AddInquiries::follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write) {
   const NodeId asked = where_.successor(owner);
   // A script that hands over at each run must not wait for a lost successor at each run.
@@ -144,15 +168,12 @@ void AddInquiries::follow_duty(Turn& turn, const NodeId& owner, Source& source, 
   if ((is_set_ || source.has_own_jobs) && turn.mono >= source.asked_until && can_answer(asked))
     prolong(turn, owner);
   const NodeId next = where_.last_heir(asked);
-  const auto version = where_.heir_version(asked);
-  if (turn.mono < source.asked_until && follows(owner, source, next, version)) {
-    if (!source.has_own_jobs) sources_[next].asked_until = source.asked_until;
-    // The heir has no keys yet when the hand-over begins. The record changes again at the end.
-    if (source.has_own_jobs && std::exchange(source.followed_version, version) != version)
-      ask_about_own_keys(turn, next, source.heir_version);
-  }
-  if (turn.mono >= source.asked_until && may_write && where_.set_asked({owner}, false))
-    source.asked_until = MonoTime::min();
+  if (turn.mono < source.asked_until && !source.has_own_jobs &&
+      follows(owner, source, next, where_.heir_version(asked)))
+    sources_[next].asked_until = source.asked_until;
+  if (turn.mono < source.asked_until || !may_write) return;
+  if (source.has_own_jobs) pass_duty_on(turn, owner, source);
+  if (where_.set_asked({owner}, false)) source.asked_until = MonoTime::min();
 }
 
 void AddInquiries::prolong(const Now& now, const NodeId& owner) {

@@ -5,6 +5,7 @@
 //   A shared record carries this duty across a restart. The duty ends after kIdKept. After a
 //   failed dissolution, the set goes on until its jobs at the successor have released their keys.
 // - A node that has handed jobs over asks its successor, until those jobs have released their keys.
+//   If the successor hands over too, the node also asks the successor's heirs.
 // - A set asks the hosts that owe it work, and the owners that these hosts had to ask. Later, the
 //   set asks a host only about the keys and the IDs of the jobs that still run at that host.
 //
@@ -67,7 +68,6 @@ class AddInquiries final {
     std::vector<Item> sent{};
     bool has_own_jobs = false;  // See AskedOwner for these two.
     std::uint64_t heir_version = 0;
-    std::uint64_t followed_version = 0;  // The owner's last heir record that has been followed.
     CallSeries calls{};
     bool is_given_up = false;
     MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this node.
@@ -78,6 +78,8 @@ class AddInquiries final {
   }
   std::map<NodeId, Item> questions_about(const call::FindAdds::Question& question) const;
   void ask_about_own_keys(Turn& turn, const NodeId& successor, std::uint64_t heir_version);
+  std::vector<NodeId> heirs_with_keys(const NodeId& owner) const;
+  void pass_duty_on(Turn& turn, const NodeId& owner, const Source& source);
   void follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write);
   bool can_answer(const NodeId& owner) const;
   void prolong(const Now& now, const NodeId& owner);
