@@ -69,8 +69,7 @@ void tell_of_replaced_stores(NodeContext& node, const NodeId& changed, const Nod
 }
 
 bool is_unmet(const StoreParts& parts, const NodeId& store) {
-  return parts.node.membership.find(store) == nullptr &&
-         parts.settings.table().find(retirement_record_of(store)) == nullptr;
+  return parts.settings.table().find(retirement_record_of(store)) == nullptr;
 }
 
 // The workers report each owner that goes offline, and the cluster usually knows that owner.

@@ -44,7 +44,7 @@ class ReplacedStores final : public Service {
   bool has_warned_ = false;
 };
 
-// Whether neither the members nor the shared records know `store`.
+// Whether `store` has never shared its records with this store.
 bool is_unmet(const StoreParts& parts, const NodeId& store);
 
 }  // namespace headrace

@@ -39,6 +39,12 @@ def status(address):
     return json.loads(done.stdout)
 
 
+def offline_store(address, words):
+    """For a few seconds, a killed store may be reported as merely offline."""
+    trouble = troubles(status(address)).get("owner.offline")
+    return trouble if trouble and words in trouble["message"] else None
+
+
 def has_run(address, topic):
     with headrace.connect(address) as client:
         return client.jobs.count(topic=topic, state="SUCCEEDED")
@@ -56,11 +62,6 @@ def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(
     (site.folder / "shop.py").write_text(APP)
     database.touch()
 
-    def replaced_store():
-        """For a few seconds, a killed store may be reported as merely offline."""
-        trouble = troubles(status(address)).get("owner.offline")
-        return trouble if trouble and "another data directory" in trouble["message"] else None
-
     with Daemon("--name", "anvil", "--data", site.folder / "right", listen=address) as first:
         options = ("--node", address, "--processes=1", "--database", f"sqlite:{database}")
         site.start(*options, leaf=leaf, app="shop:app")
@@ -68,7 +69,8 @@ def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(
         if is_killed:
             first.kill()
     with Daemon("--name", name, "--data", site.folder / "empty", listen=address):
-        trouble = wait_for(replaced_store, DEADLINE, interval=0.3)
+        cause = "another data directory"
+        trouble = wait_for(partial(offline_store, address, cause), DEADLINE, interval=0.3)
         assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
         assert "old data directory" in trouble["remedies"][0]["purpose"]
         run(*shlex.split(trouble["remedies"][-1]["command"])[1:], "--yes")
@@ -89,11 +91,9 @@ def test_a_store_with_another_name_and_address_reports_the_store_that_workers_wa
         wait_for(lambda: has_run(old, "shop.tick"), DEADLINE)
         first.kill()
     with Daemon("--name", "birch", "--data", site.folder / "empty", listen=new):
-        trouble = wait_for(
-            lambda: troubles(status(new)).get("owner.offline"), DEADLINE, interval=0.3
-        )
+        hooks = "failure hooks of its workers do not apply"
+        trouble = wait_for(partial(offline_store, new, hooks), DEADLINE, interval=0.3)
         assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
-        assert "failure hooks of its workers do not apply" in trouble["message"]
         assert "another data directory" not in trouble["message"]
         run("host", "forget", "anvil", "--yes", "--node", new)
         wait_for(lambda: has_run(new, "shop.tick"), DEADLINE, interval=0.2)
@@ -134,5 +134,5 @@ def test_a_worker_leaves_a_removed_schedule_alone_at_a_store_that_has_joined_the
             run("host", "retire", "anvil", "--yes", "--node", anvil.endpoint)
             anvil.stop()
             time.sleep(6)  # The worker looks at its stores every 2 s.
-            assert [one.state for one in client.schedules.list()] == ["removed"]
+            assert not client.schedules.list()
             assert "declared its queues" not in worker.log()

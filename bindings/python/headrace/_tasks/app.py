@@ -474,8 +474,8 @@ class App:
         of_tasks = (task.options.get("queue") or "default" for task in self.tasks.values())
         return {"default", *of_tasks, *self.queues}
 
-    def _scheduled_topics(self) -> set[str]:
-        return set(self._schedules)
+    def _all_schedules(self) -> dict[str, dict[str, Any]]:
+        return self._schedules
 
     def _failure_hooks_of(self, topic: str) -> list[str]:
         """A hook has no hooks, so that its own failure cannot cause a loop."""

@@ -227,7 +227,7 @@ def _run(
         prepare(node)
         app.declare_schedules(node)
         queues = {*app._named_queues(), *options.queues, *options.limit}
-        new_stores = NewStoreWatch(node, queues, app._scheduled_topics(), declare_again)
+        new_stores = NewStoreWatch(node, queues, app._all_schedules(), declare_again)
         outcomes = Outcomes(node, app, options.drain)
         runner: Foreground | Supervisor
         if options.foreground:

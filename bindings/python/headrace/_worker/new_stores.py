@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection
-from contextlib import suppress
 
 from .. import _log
 from .._headrace import Error, Forbidden, Node
+from .._tasks.schedules import Definitions, define_missing
 from .._threads import NativeThread
 
 _LOOK_EVERY = 2.0
@@ -15,22 +15,24 @@ _LOOK_EVERY = 2.0
 
 class NewStoreWatch:
     """A store on an empty directory lacks the app's queues and schedules, unless that store has
-    joined an earlier one. The members cannot tell whether it has: a killed store counts as alive for
-    some seconds, and a leaf can serve stores that have never met. So this class asks the new store.
+    joined an earlier one. The list of members does not show that, because a killed store counts as
+    alive for some seconds, and a leaf can serve stores that have never met. So this class looks for
+    the declarations themselves, once all stores that had them are offline.
     """
 
     def __init__(
         self,
         node: Node,
         queues: Collection[str],
-        schedules: Collection[str],
+        schedules: Definitions,
         declare: Callable[[], None],
     ) -> None:
         self._node = node
         self._queues = set(queues) - {"default"}
-        self._schedules = set(schedules)
+        self._schedules = schedules
         self._declare = declare
         self._informed = self._live_stores()
+        self._is_missing = False  # Stays true until all declarations have succeeded.
         self._look_at = time.monotonic() + _LOOK_EVERY
         self._thread: NativeThread | None = None
 
@@ -50,24 +52,29 @@ class NewStoreWatch:
             return set()
         return {one.id for one in members if one.has_store and one.state == "alive"}
 
-    def _is_app_missing(self) -> bool:
-        with suppress(Forbidden):  # The role worker can neither list nor create queues.
-            if self._queues and self._queues - set(self._node.queues):
-                return True
-        return bool(
-            self._schedules and self._schedules - {one.name for one in self._node.schedules.list()}
-        )
+    def _lacks_queues(self) -> bool:
+        try:
+            return bool(self._queues and self._queues - set(self._node.queues))
+        except Forbidden:  # The role worker can neither list nor create queues.
+            return False
 
     def _inform(self, stores: set[str]) -> None:
         try:
-            if self._is_app_missing():
+            self._is_missing = (
+                self._is_missing
+                or self._lacks_queues()
+                or define_missing(self._schedules, self._node)
+            )
+            if self._is_missing:
                 self._declare()
-                _log.warning(
-                    "worker.store_replaced",
-                    "the cluster's only store is a new one, so the worker has declared its queues, "
-                    "tasks and schedules again; run `headrace status` to see whether jobs wait in "
-                    "the old store",
-                )
         except Error:
             return  # The node may still wait for its old owner. `status` reports that owner.
         self._informed |= stores
+        if self._is_missing:
+            self._is_missing = False
+            _log.warning(
+                "worker.store_replaced",
+                "the cluster's only store is a new one, so the worker has declared its queues, "
+                "tasks and schedules again; run `headrace status` to see whether jobs wait in the "
+                "old store",
+            )

@@ -84,8 +84,8 @@ class Project(App):
         for app in self._apps:
             app.declare_schedules(node)
 
-    def _scheduled_topics(self) -> set[str]:
-        return {topic for app in self._apps for topic in app._scheduled_topics()}
+    def _all_schedules(self) -> dict[str, dict[str, Any]]:
+        return {topic: one for app in self._apps for topic, one in app._schedules.items()}
 
     def _named_queues(self) -> set[str]:
         of_tasks = (task.queue_name for task in declared_tasks().values())
