@@ -286,6 +286,33 @@ TEST_CASE("A dissolved set leaves its failed jobs to a successor that supports t
   if (supports) CHECK(w.info(failed).owner == w.host.id());
 }
 
+TEST_CASE("A failed job that returns to the set before its batch is acknowledged is kept") {
+  SetWorld w;
+  w.start();
+  w.TravelWorld::set({{"max_attempts", 1}});
+  const JobId id = w.add_at(w.host);
+  auto& worker = w.worker();
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.finish(worker, 0, {JobEnd::Kind::kFail});
+  w.advance(Millis{1000});
+  const auto is_at_host = [&] {
+    return w.host.peer->store()->owner->exporter().failures(w.now).kept == 1;
+  };
+  bool has_arrived = false;
+  w.loses = [&](BytesView message) {
+    has_arrived |= is_at_host();
+    return has_arrived && kind_of(message) == wire::Kind::kStreamAck &&
+           w.seen.back().first == w.set->id();
+  };
+  REQUIRE(!w.dissolve_until(is_at_host));
+  w.headway(*w.set, call::HandOver{call::HandOver::Step::kStay}).value();
+  REQUIRE(w.until([&] { return !is_at_host(); }));
+  w.loses = {};
+  w.advance(Millis{10'000});
+  CHECK(w.call_at(*w.set, call::GetJob{id}).value().state == JobState::kGivenUp);
+  CHECK(w.set->peer->store()->owner->exporter().failures(w.now).kept == 1);
+}
+
 TEST_CASE("A store that uses no other owner reports its option owner") {
   SetWorld w;
   CHECK(w.report(w.host).named_owner.empty());

@@ -38,6 +38,7 @@ class OutgoingJobs final {
   // --- Finished jobs.
   void add_finished(std::uint64_t number) { finished_.insert(number); }
   bool contains_finished(std::uint64_t number) const { return finished_.contains(number); }
+  const std::set<std::uint64_t>& finished() const { return finished_; }
   void remove_finished(std::uint64_t number) { finished_.erase(number); }
 
   void invariants() const;

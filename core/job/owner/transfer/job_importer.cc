@@ -86,7 +86,7 @@ void JobImporter::drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge m
 
 void JobImporter::screen(const std::shared_ptr<Screening>& screening) {
   screening->began = storage_.caller_ids().now();
-  screening->sent.clear();
+  screening->sent = waiting_.outgoing().finished();
   for (const auto& [number, left_lane] : waiting_.outgoing().all()) screening->sent.insert(number);
   for (const Job& job : screening->transfer.jobs) {
     storage_.caller_ids().begin_lookup(job.id);
