@@ -258,8 +258,19 @@ bool JobTransfer::end_first_hand_over(Turn& turn) {
     if (send_ids_to_set(turn)) standing_.awaited = "the IDs of its finished jobs are still here";
   }
   standing_.done = standing_.awaited.empty();
-  if (standing_.done || standing_.forwards_adds) return standing_.done;
-  return standing_.forwards_adds = leaves_order_to_set();
+  if (standing_.forwards_adds) return standing_.done;
+  standing_.forwards_adds = !standing_.done && leaves_order_to_set();
+  if (!standing_.done && !standing_.forwards_adds) return false;
+  // has_first_jobs() does not let new adds wait for a home that refuses jobs.
+  for (const auto& [name, route] : routes_) {
+    const job::QueueSpec* spec = parts_.owner.queues().find(name);
+    if (spec == nullptr || !spec->cluster || route.trouble.empty()) continue;
+    if (const job::Queue& queue = parts_.owner.queue(*spec);
+        queue.unfinished > 0 && !queue.groups.empty())
+      warn_of_overtaking(
+          turn, "the earlier jobs of queue " + name + " do not reach its home: " + route.trouble);
+  }
+  return true;
 }
 
 }  // namespace headrace

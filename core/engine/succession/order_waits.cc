@@ -201,7 +201,9 @@ std::string OrderWaits::why_hopeless(const Now& now, const OrderWait& wait, Watc
   // The wait follows jobs that have moved on, but only once their new owner has the record.
   const NodeId holder = wait.moved_to.is_zero() ? owner : where_.successor(wait.moved_to);
   const NodeId receiver = where_.successor(used_owner);
-  if (!used_owner.is_zero() && receiver != owner && receiver != holder &&
+  // After a failed dissolution, the set waits for its successor too, and so keeps the order.
+  const bool set_waits_too = where_.is_set(receiver) && where_.find_wait(receiver, owner);
+  if (!used_owner.is_zero() && receiver != owner && receiver != holder && !set_waits_too &&
       !(conditions.is_owed && may_pass_to_set(wait, used_owner)))
     return "this node now stores its jobs at " + where_.name_of(used_owner);
   for (const std::string& name : wait.queues) {

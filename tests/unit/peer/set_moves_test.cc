@@ -293,7 +293,7 @@ TEST_CASE("A failed job that returns to the set before its batch is acknowledged
   const JobId id = w.add_at(w.host);
   auto& worker = w.worker();
   REQUIRE(w.until([&] { return worker.started.size() == 1; }));
-  w.finish(worker, 0, {JobEnd::Kind::kFail});
+  w.finish(worker, 0, {JobEnd::Kind::kFail, {}, "no", {}});
   w.advance(Millis{1000});
   const auto is_at_host = [&] {
     return w.host.peer->store()->owner->exporter().failures(w.now).kept == 1;
@@ -311,6 +311,23 @@ TEST_CASE("A failed job that returns to the set before its batch is acknowledged
   w.advance(Millis{10'000});
   CHECK(w.call_at(*w.set, call::GetJob{id}).value().state == JobState::kGivenUp);
   CHECK(w.set->peer->store()->owner->exporter().failures(w.now).kept == 1);
+}
+
+TEST_CASE("A new host warns if its adds go on while a queue's home refuses its ordered jobs") {
+  SetWorld w;
+  TestPeer& home = w.node(true);
+  w.share({{"max_length", 1}});
+  w.move(w.host, home);
+  w.add_at(home, job_of_key("a"));
+  const bool is_ordered = GENERATE(false, true);
+  w.add_at(w.host, is_ordered ? job_of_key("a") : new_job());
+  w.advance(Millis{1000});
+  w.start();
+  w.advance(Millis{5000});
+  REQUIRE(w.unfinished(w.host) == 1);
+  CHECK(std::ranges::count_if(w.host.notes, [](const std::string& note) {
+          return note.find("do not reach its home") != std::string::npos;
+        }) == (is_ordered ? 1 : 0));
 }
 
 TEST_CASE("A store that uses no other owner reports its option owner") {

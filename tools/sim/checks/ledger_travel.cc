@@ -129,7 +129,13 @@ void Ledger::check_unique_key(const Tracked& tracked) {
 }
 
 bool Ledger::excuses_overtaking(const Tracked& earlier, const Tracked& later) {
-  const bool are_apart = earlier.handed_over || later.handed_over || earlier.owner != later.owner;
+  const auto has_only_earlier = [&](const Shadow* at) {
+    return earlier.id && later.id && at->written().find(*earlier.id) != nullptr &&
+           at->written().find(*later.id) == nullptr;
+  };
+  // The jobs of a cluster queue meet again at its home.
+  const bool are_apart = earlier.handed_over || later.handed_over || earlier.owner != later.owner ||
+                         (is_shared(earlier) && std::ranges::any_of(shadows_, has_only_earlier));
   const bool is_logged = may_be_overtaken_.contains(earlier.plan.tag);
   return excuses(Exemption::kOrderAbandoned, are_apart && is_logged) ||
          excuses(Exemption::kForcedMove, meets_force(earlier)) || excuses_copies(earlier) ||
