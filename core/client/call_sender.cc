@@ -117,7 +117,7 @@ void CallSender::split_joined_adds(MonoTime now) {
       calls_
           .open(now, number + 1 + i,
                 {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
-                 joined.may_arrive_late})
+                 joined.left_at_other_node, joined.left_in_connection})
           .open_copies = joined.open_copies;
     }
   }

@@ -16,7 +16,8 @@ bool may_pass_later(Code code) {
 
 // A refusal covers only the copy of the call that went through the current connection.
 Result<Answer> allow_for_other_copy(const OpenCall& call, Result<Answer> answer) {
-  if (answer || !call.may_arrive_late || !call::changes(call.request.call) ||
+  const bool may_arrive_late = call.left_at_other_node || call.left_in_connection;
+  if (answer || !may_arrive_late || !call::changes(call.request.call) ||
       !may_pass_later(answer.error().code))
     return answer;
   return fail(call.error(true,

@@ -39,7 +39,8 @@ struct OpenCall {
   bool sent = false;                       // The call may have reached a node.
   NodeId owner{};                          // The node's owner when the call was first sent.
   bool parked = false;  // The call was sent earlier, and the current node may have another owner.
-  bool may_arrive_late = false;         // An earlier connection or node may still deliver a copy.
+  bool left_at_other_node = false;      // An earlier node may still pass its copy on to the owner.
+  bool left_in_connection = false;      // A broken connection may still deliver its copy.
   bool pauses = false;                  // The call is between two rounds.
   unsigned skipped_repeats = 0;         // They were skipped while a large answer was arriving.
   unsigned breaks = 0;                  // How often the connection broke during the call.

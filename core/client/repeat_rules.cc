@@ -119,9 +119,12 @@ void change_node(CallTable& calls, const CurrentNode& node, const std::string& p
                  const Greeting& next, Completions& out) {
   if (next.id != node.greeting.id) {
     fail_for_other_owner(calls, node, previous, next, out);
-    for (auto& [number, call] : calls) call.may_arrive_late = call.sent;
+    for (auto& [number, call] : calls) call.left_at_other_node = call.sent;
   } else {
     follow_restart(calls, node, next, out);
+    // A restarted node reads nothing from its earlier connections.
+    const bool has_restarted = next.incarnation != node.greeting.incarnation;
+    for (auto& [number, call] : calls) call.left_in_connection &= !has_restarted;
   }
   fail_unsupported(calls, node.online, next, out);
 }

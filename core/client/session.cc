@@ -169,7 +169,7 @@ void Session::on_broken(MonoTime now, Actions& out) {
   heard_revocations_ = 0;
   for (auto& [number, call] : calls_) {
     ++call.breaks;
-    call.may_arrive_late = call.sent;
+    call.left_in_connection = call.sent;
   }
   frames_.clear();
   fail_unrepeatable(calls_, "the connection to the node at " + node().endpoint() + " broke",
