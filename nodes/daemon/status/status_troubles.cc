@@ -140,7 +140,7 @@ class TroubleFinder final : Finder {
     if (is_known_only_to_workers(owner)) {
       message +=
           " No running store has its settings, so the schedules, queue options and failure hooks "
-          "of its workers do not apply until it rejoins this cluster or is forgotten.";
+          "of its workers may not apply until it rejoins this cluster or is forgotten.";
     }
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {

@@ -91,7 +91,7 @@ def test_a_store_with_another_name_and_address_reports_the_store_that_workers_wa
         wait_for(lambda: has_run(old, "shop.tick"), DEADLINE)
         first.kill()
     with Daemon("--name", "birch", "--data", site.folder / "empty", listen=new):
-        hooks = "failure hooks of its workers do not apply"
+        hooks = "failure hooks of its workers may not apply"
         trouble = wait_for(partial(offline_store, new, hooks), DEADLINE, interval=0.3)
         assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
         assert "another data directory" not in trouble["message"]
@@ -106,7 +106,7 @@ def test_two_stores_that_only_share_a_leaf_are_reported_until_one_joins_the_othe
     address = reserved_endpoint()
     options = ("--name", "anvil", "--data", site.folder / "anvil")
     with Daemon("--name", "birch", "--data", site.folder / "birch") as birch:
-        with Daemon(*options, listen=address):
+        with Daemon(*options, listen=address) as anvil:
             site.start("--node", f"{birch.endpoint},{address}", leaf=("--leaf",), app="shop:app")
             trouble = wait_for(
                 lambda: troubles(status(birch.endpoint)).get("cluster.split"),
@@ -115,6 +115,7 @@ def test_two_stores_that_only_share_a_leaf_are_reported_until_one_joins_the_othe
             )
             assert (trouble["severity"], trouble["subject"]) == ("warning", "anvil")
             assert address in trouble["message"]
+            assert f"remove '$store.{anvil.ready['id']}'" in trouble["remedies"][1]["command"]
             assert troubles(status(address))["cluster.split"]["subject"] == "birch"
         join = shlex.split(trouble["remedies"][0]["command"])[2:]
         with Daemon(*options, *join, listen=address):

@@ -31,6 +31,8 @@ _CHECK_WHEN_SETTLED = 5
 _PROCESSOR_SHARE = 0.02
 READY_WITHIN = 30.0
 _LOG_FAILURE_AFTER = 30.0  # A shorter failure is usual while the owner node restarts.
+# By node ID, the topics whose failure hooks the stores have had at some time.
+_topics_with_hooks: set[tuple[str, str]] = set()
 
 
 def declare(
@@ -129,10 +131,11 @@ def _store(
             remain = True
         else:
             node.settings[name] = {**record, "topic": topic, "options": options, author: node.id}
-            had_lost_hooks |= not overrule and not record and "on_failure" in own
+            had_lost_hooks |= not record and (node.id, topic) in _topics_with_hooks
+    _topics_with_hooks.update((node.id, topic) for topic in wanted if "on_failure" in wanted[topic])
     if had_lost_hooks:
         _log.warning(
-            "task.hook_not_caught_up",
+            "task.hooks_restored",
             "the stores lacked the app's failure hooks, which apply from now on; jobs that have "
             "failed meanwhile called no hook, so look for them with "
             "`headrace job list --failed --everywhere`",
