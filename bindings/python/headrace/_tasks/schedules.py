@@ -70,14 +70,12 @@ def declare(app_name: str, schedules: Definitions, node: Node) -> None:
     keep_checking(f"the schedules of the app {app_name}", check, _CHECK_EVERY)
 
 
-def define_missing(schedules: Definitions, node: Node) -> bool:
-    """Returns whether the stores lacked a schedule. One that a person has removed stays removed."""
+def define_missing(schedules: Definitions, node: Node) -> None:
+    """Defines the schedules that the stores lack. One that a person has removed stays removed."""
     listed = {info.name for info in node.schedules.list()} if schedules else set()
-    states = set()
     for topic in schedules.keys() - listed:
         with suppress(Forbidden):  # declare() has warned of this.
-            states.add(node.schedules._set(topic, schedules[topic]).state)
-    return bool(states - {"removed"})
+            node.schedules._set(topic, schedules[topic])
 
 
 def _define(node: Node, topic: str, fields: dict[str, Any]) -> None:

@@ -24,6 +24,7 @@ from .._headrace import (
 )
 from .._tasks.app import App
 from .._tasks.queues import create_missing
+from .._tasks.schedules import define_missing
 from . import logs, reloader
 from .backlog import BacklogSurvey
 from .burst import Burst
@@ -194,7 +195,7 @@ def _run(
     def declare_again() -> None:
         _create_queues(options, app, node)
         app.declare_tasks(node)
-        app.declare_schedules(node)
+        define_missing(app._all_schedules(), node)
 
     def check() -> None:
         # In the foreground, a task that holds the GIL also holds up this thread.
@@ -226,8 +227,7 @@ def _run(
         warn_of_several_stores(app, node)
         prepare(node)
         app.declare_schedules(node)
-        queues = {*app._named_queues(), *options.queues, *options.limit}
-        new_stores = NewStoreWatch(node, queues, app._all_schedules(), declare_again)
+        new_stores = NewStoreWatch(node, declare_again)
         outcomes = Outcomes(node, app, options.drain)
         runner: Foreground | Supervisor
         if options.foreground:

@@ -3,36 +3,26 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from .. import _log
 from .._headrace import Error, Forbidden, Node
-from .._tasks.schedules import Definitions, define_missing
 from .._threads import NativeThread
 
 _LOOK_EVERY = 2.0
 
 
 class NewStoreWatch:
-    """A store on an empty directory lacks the app's queues and schedules, unless that store has
-    joined an earlier one. The list of members does not show that, because a killed store counts as
-    alive for some seconds, and a leaf can serve stores that have never met. So this class looks for
-    the declarations themselves, once all stores that had them are offline.
+    """A store on an empty directory lacks the app's queues, hooks and schedules, unless that store
+    has joined an earlier one. The list of members does not show that, because a killed store counts
+    as alive for some seconds, and a leaf can serve stores that have never met. So once all stores
+    that knew the app are offline, this class looks for them in the cluster settings.
     """
 
-    def __init__(
-        self,
-        node: Node,
-        queues: Collection[str],
-        schedules: Definitions,
-        declare: Callable[[], None],
-    ) -> None:
+    def __init__(self, node: Node, declare: Callable[[], None]) -> None:
         self._node = node
-        self._queues = set(queues) - {"default"}
-        self._schedules = schedules
         self._declare = declare
         self._informed = self._live_stores()
-        self._is_missing = False  # Stays true until all declarations have succeeded.
         self._look_at = time.monotonic() + _LOOK_EVERY
         self._thread: NativeThread | None = None
 
@@ -52,29 +42,23 @@ class NewStoreWatch:
             return set()
         return {one.id for one in members if one.has_store and one.state == "alive"}
 
-    def _lacks_queues(self) -> bool:
+    def _has_met_informed_store(self) -> bool:
+        """The setting of a forgotten store is false, whether or not the stores have met."""
         try:
-            return bool(self._queues and self._queues - set(self._node.queues))
-        except Forbidden:  # The role worker can neither list nor create queues.
+            return any(self._node.settings.get(f"$store.{store}") for store in self._informed)
+        except Forbidden:  # The role worker cannot tell, and repeating its declarations is safe.
             return False
 
     def _inform(self, stores: set[str]) -> None:
         try:
-            self._is_missing = (
-                self._is_missing
-                or self._lacks_queues()
-                or define_missing(self._schedules, self._node)
-            )
-            if self._is_missing:
+            if not self._has_met_informed_store():
                 self._declare()
+                _log.warning(
+                    "worker.store_replaced",
+                    "the stores at which this worker has declared its app are offline, so the "
+                    "worker has declared its queues, tasks and schedules again; run "
+                    "`headrace status` to see whether jobs wait in an old store",
+                )
         except Error:
             return  # The node may still wait for its old owner. `status` reports that owner.
         self._informed |= stores
-        if self._is_missing:
-            self._is_missing = False
-            _log.warning(
-                "worker.store_replaced",
-                "the cluster's only store is a new one, so the worker has declared its queues, "
-                "tasks and schedules again; run `headrace status` to see whether jobs wait in the "
-                "old store",
-            )
