@@ -1,4 +1,5 @@
 // A move keeps each job's place and the unique keys, and a move that fails or is cancelled is undone.
+#include "core/call/workflow/item.h"
 #include "headrace/limits/queues.h"
 #include "tests/unit/peer/travel_world.h"
 
@@ -161,6 +162,33 @@ TEST_CASE("The target of a cancelled move does not take a unique key from the ho
   REQUIRE(w.until([&] { return w.is_home(w.owner) && w.unfinished(w.other) == 0; }));
   CHECK(w.unfinished(w.owner) == 3);
   CHECK(w.add_at(w.owner, job) == first);
+}
+
+TEST_CASE("A workflow that returns from a cancelled move keeps its key against a later add") {
+  TravelWorld w;
+  w.share();
+  const auto add_workflow = [&] {
+    JobSpec root{.topic = "merge"};
+    root.unique = "june";
+    root.unique_for = std::chrono::hours{24};
+    call::Transact add;
+    REQUIRE(append_workflow(add.items, {root, {{{.topic = "part"}}}}, WorkflowOrigin::kAdded));
+    return w.call_at(w.owner, std::move(add)).value().jobs.at(0);
+  };
+  w.add_at(w.owner, unique_job(UniqueUntil::kDone, std::chrono::hours{24}));
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("work"), 1, {}});
+  REQUIRE(w.run(w.owner, 1).size() == 1);
+  const auto first = add_workflow();
+  w.pass_transfers(2);  // The part and the root leave, but the finished job's key does not.
+  w.begin_move(w.owner, w.other);
+  REQUIRE(w.until([&] { return w.unfinished(w.other) == 2 && w.unfinished(w.owner) == 0; }));
+  const auto second = add_workflow();
+  REQUIRE(second != first);
+  REQUIRE(w.headway(w.owner, kCancelMove).value().move == Headway::Move::kUndone);
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.is_home(w.owner) && w.unfinished(w.owner) == 2; }));
+  CHECK(w.info(first).state != JobState::kDropped);
+  CHECK(w.info(second).state == JobState::kDropped);
 }
 
 TEST_CASE("A move that is cancelled or meets a full disk halfway is undone, in order") {

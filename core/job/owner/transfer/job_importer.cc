@@ -260,7 +260,11 @@ bool JobImporter::take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose,
   const bool inherits = holder && UniqueKeys::passes_on(*holder, job.params);
   const bool is_asked_for = purpose == TransferLabel::Purpose::kBequest &&
                             job.extras->unique_after == UniqueAfter::kSuccess;
-  const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
+  // A root that waits has not run itself, but its parts may have run since a home accepted it.
+  const bool is_further_on = holder && job.waits() && !job.extended->awaits_root &&
+                             storage_.workflows().unaccepted_roots().contains(holder->number);
+  const bool outranks =
+      (held_at_home || is_further_on) && job.extras->unique_until != UniqueUntil::kStarted;
   if (!holder || holder->id == job.id || holder->id == job.extras->retry_of || outranks ||
       inherits || waiting_.outgoing().may_have_started(*holder, *job.extras)) {
     const auto until =
