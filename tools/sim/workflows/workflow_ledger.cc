@@ -31,23 +31,28 @@ void WorkflowLedger::submitted(MachineNumber at, const WriteBatch& batch) {
     if (const auto first = keys::parse_contents(key)) {
       job::each_entry(in, [&](unsigned slot, BytesView entry) {
         job::Job& job = jobs_[{at, job::job_at(job::segment_of(*first), slot)}] = {};
-        if (job::decode_contents(entry, job)) job_stored(job);
+        if (job::decode_contents(entry, job)) job_stored(at, job);
       });
     } else if (WorkflowFact fact; keys::in_space(key, keys::Space::kWorkflowFact) &&
                                   call::from_bytes(in.rest(), fact)) {
       const Nanos doubt = fact.everywhere ? skew : Nanos{};
-      MonoTime& last = workflows_[fact.key.root].last_stop;
-      if (fact.key.kind == FactKind::kStopped &&
-          stops_.try_emplace(fact.key, events_.now() - doubt).second)
-        last = std::max(last, events_.now() + doubt);
+      if (fact.key.kind != FactKind::kStopped ||
+          !stops_.try_emplace(fact.key, events_.now() - doubt).second)
+        return;
+      Timeline& workflow = workflows_[fact.key.root];
+      // If the root has just moved, its next owner can retry before it hears of this stop.
+      const bool has_moved = workflow.root_moved_from == at;
+      workflow.last_stop = std::max(workflow.last_stop, events_.now() + (has_moved ? skew : doubt));
     }
   };
   batch.each(put, [](BytesView) {});
 }
 
-void WorkflowLedger::job_stored(const job::Job& job) {
+void WorkflowLedger::job_stored(MachineNumber at, const job::Job& job) {
   const MonoTime now = events_.now();
   Timeline& workflow = workflows_[job.root()];
+  if (job.link->key.is_zero() && workflow.root_at != at)
+    workflow.root_moved_from = std::exchange(workflow.root_at, at);
   const auto [created, is_new] = workflow.created.try_emplace({job.add(), job.id}, now);
   if (!is_new) return;
   const auto& original = job.extras->retry_of;

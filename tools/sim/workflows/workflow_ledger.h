@@ -10,6 +10,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,11 +49,12 @@ class WorkflowLedger final {
  private:
   struct Timeline {
     MonoTime confirmed{}, last_stop{}, last_copy{};
+    std::optional<MachineNumber> root_at{}, root_moved_from{};
     std::map<std::uint64_t, MonoTime> root_stored{}, retry_asked{};  // By run.
     // By add and ID. A part is as old as its parent, unless a retry has made the part.
     std::map<std::pair<JobId, JobId>, MonoTime> created{};
   };
-  void job_stored(const job::Job& job);
+  void job_stored(MachineNumber at, const job::Job& job);
   void check_add(Tag tag, const JobId& add);
   std::vector<StoredCopy> copies(Tag tag) const { return stored_copies(ledger_, tag); }
   bool has_failed_copy(Tag tag) const;
