@@ -65,6 +65,17 @@ std::vector<NodeId> AddInquiries::heirs_with_keys(const NodeId& owner) const {
   return heirs;
 }
 
+void AddInquiries::warn_of_offline_heirs(Turn& turn, const NodeId& owner, Source& source) {
+  const NodeId asked = where_.successor(owner);
+  for (const AskedOwner& heir : where_.asked_owners(asked)) {
+    // The answer of `asked` names its last heir, and the add then waits for that heir.
+    const bool is_left_out = heir.has_own_jobs && heir.owner != where_.last_heir(asked) &&
+                             can_answer(heir.owner) && !where_.is_there(heir.owner);
+    if (is_left_out && !std::exchange(source.has_warned_of_heir, true))
+      warn_of_duplicates(turn, where_.name_of(heir.owner), "is offline");
+  }
+}
+
 std::map<NodeId, AddInquiries::Item> AddInquiries::questions_about(
     const call::FindAdds::Question& question) const {
   std::map<NodeId, Item> items;
@@ -129,6 +140,9 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   if (review_at_ != kNever && turn.mono < review_at_) return;
   review_at_ = turn.mono + kReviewInquiriesEvery;
   for (auto& [owner, source] : sources_) {
+    const auto has_key = [](const Item& item) { return !item.question.key.empty(); };
+    if (source.has_own_jobs && std::ranges::any_of(source.waiting, has_key))
+      warn_of_offline_heirs(turn, owner, source);
     review(turn, owner, source);
     if (source.asked_until != MonoTime::min()) follow_duty(turn, owner, source, may_write);
   }
@@ -152,7 +166,8 @@ bool AddInquiries::follows(const NodeId& asked, const Source& source, const Node
 
 // The keys that `owner` no longer has may be at its heirs. The record of the last hand-over arrives
 // first. Its version becomes the new limit, so that a circle of heirs ends.
-void AddInquiries::pass_duty_on(Turn& turn, const NodeId& owner, const Source& source) {
+void AddInquiries::pass_duty_on(Turn& turn, const NodeId& owner, Source& source) {
+  warn_of_offline_heirs(turn, owner, source);
   const NodeId asked = where_.successor(owner), last = where_.last_heir(asked);
   const auto version = where_.heir_version(asked);
   auto heirs = heirs_with_keys(owner);

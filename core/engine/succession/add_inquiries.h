@@ -70,6 +70,7 @@ class AddInquiries final {
     std::uint64_t heir_version = 0;
     CallSeries calls{};
     bool is_given_up = false;
+    bool has_warned_of_heir = false;
     MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this node.
   };
 
@@ -79,7 +80,8 @@ class AddInquiries final {
   std::map<NodeId, Item> questions_about(const call::FindAdds::Question& question) const;
   void ask_about_own_keys(Turn& turn, const NodeId& successor, std::uint64_t heir_version);
   std::vector<NodeId> heirs_with_keys(const NodeId& owner) const;
-  void pass_duty_on(Turn& turn, const NodeId& owner, const Source& source);
+  void warn_of_offline_heirs(Turn& turn, const NodeId& owner, Source& source);
+  void pass_duty_on(Turn& turn, const NodeId& owner, Source& source);
   void follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write);
   bool can_answer(const NodeId& owner) const;
   void prolong(const Now& now, const NodeId& owner);

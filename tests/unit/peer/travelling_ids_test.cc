@@ -76,6 +76,28 @@ TEST_CASE("An id is kept while the node that took its job is away, or has passed
   CHECK(w.unfinished(third) == 0);
 }
 
+TEST_CASE("An add warns if its unique key may be at an earlier heir that is offline") {
+  TravelWorld w;
+  TestPeer &last_heir = w.add(3, true), &source = w.add(4, true);
+  w.meet();
+  NewJob keyed = new_job();
+  keyed.extras.edit().unique = "report";
+  const auto id = w.add_at(source, keyed);
+  w.hand_over(source);
+  w.hand_over(w.owner);
+  REQUIRE(w.unfinished(w.other) == 1);
+  w.other.cut = true;
+  w.advance(Millis{15'000});
+  w.add_at(w.owner);
+  w.hand_over(w.owner);
+  REQUIRE(w.unfinished(last_heir) == 1);
+  const bool is_offline = w.other.cut = GENERATE(true, false);
+  w.advance(Millis{GENERATE(15'000, 120'000)});  // After a minute, only the heirs are asked.
+  CHECK((w.add_at(source, keyed) == id) == !is_offline);
+  const auto warns = [](const std::string& note) { return note.ends_with("that node is offline"); };
+  CHECK(std::ranges::count_if(source.notes, warns) == (is_offline ? 1 : 0));
+}
+
 TEST_CASE("The tombstones of a job that went there and back do not keep each other", "[regular]") {
   TravelWorld w;
   w.share({{"keep", 0}});
