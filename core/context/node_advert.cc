@@ -15,13 +15,15 @@ namespace {
 constexpr std::size_t kRoleFields = 6;
 
 void write_role(wire::Writer& out, const OwnerRole& role) {
-  out.array(kRoleFields + (role.all_hosts.empty() ? 0 : 1));
+  const std::size_t later = role.is_written_off ? 2 : role.all_hosts.empty() ? 0 : 1;
+  out.array(kRoleFields + later);
   out.boolean(role.is_set).id(role.uses).boolean(role.handed_over);
   out.id(role.hosts).text(role.set_name).array(role.missing.size());
   for (const auto& name : role.missing) out.text(name);
-  if (role.all_hosts.empty()) return;
+  if (later == 0) return;
   out.map(role.all_hosts.size());
   for (const auto& [id, name] : role.all_hosts) out.id(id).text(name);
+  if (later > 1) out.boolean(role.is_written_off);
 }
 
 OwnerRole read_role(wire::Reader& in) {
@@ -39,7 +41,8 @@ OwnerRole read_role(wire::Reader& in) {
     const auto id = in.id<NodeId>();
     role.all_hosts[id] = in.text(limits::kNameBytes);
   }
-  for (; fields > kRoleFields + 1 && in.ok(); --fields) in.skip();
+  role.is_written_off = fields > kRoleFields + 1 && in.boolean();
+  for (; fields > kRoleFields + 2 && in.ok(); --fields) in.skip();
   return role;
 }
 

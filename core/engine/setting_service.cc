@@ -84,6 +84,8 @@ void SettingService::review(bool can_send) {
     settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds()});
   }
   settings_.review(turn_.mono);
+  if (settings_.freshness().written_off() != node_.owners.role(node_.config.id).is_written_off)
+    node_.renew_advert();
   // The silent seeds may be the stores that have retired.
   if (!node_.membership.ready() && settings_.up_to_date() && !settings_.retired().empty() &&
       (!settings_.knows_keepers() || node_.membership.has_view()))

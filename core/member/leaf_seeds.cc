@@ -25,7 +25,7 @@ LeafSeeds::LeafSeeds(Shared& shared, const std::vector<std::string>& endpoints) 
 bool LeafSeeds::is_due(const Seed& seed) const {
   if (seed.id.is_zero()) return true;
   const MemberRecord* store = shared_.table.find(seed.id);
-  if (store == nullptr) return shared_.table.live() == 1;
+  if (store == nullptr) return seed.is_dropped || shared_.table.live() == 1;
   return !store->live();
 }
 
@@ -57,14 +57,21 @@ void LeafSeeds::tick() {
 bool LeafSeeds::on_ack(const NodeId& from, const wire::LeafAck& ack) {
   const auto seed = std::ranges::find(seeds_, ack.token, &Seed::token);
   if (seed == seeds_.end()) return false;
+  // The address of a store that is gone for good may belong to another cluster now.
+  if (seed->is_dropped && from != seed->id && shared_.table.live() > 1) return true;
   if (!ack.refusal.empty()) {
     log_failure(*seed, "the node there refuses this leaf: " + printable(ack.refusal));
     return true;
   }
   seed->id = from;
+  seed->is_dropped = false;
   if (shared_.table.all().size() > 1 && !std::exchange(seed->failure, {}).empty())
     shared_.outputs.emplace_back(Note{LogCode::info("leaf.joined"), "joined " + seed->endpoint});
   return true;
+}
+
+void LeafSeeds::on_dropped(const NodeId& store) {
+  for (Seed& seed : seeds_) seed.is_dropped |= seed.id == store;
 }
 
 void LeafSeeds::log_failure(Seed& seed, const std::string& why) {

@@ -20,6 +20,9 @@ class LeafSeeds final {
   void tick();  // Call this once in each Profile::leaf_ping_interval.
   // Returns false if `ack` answers no ping to a seed.
   bool on_ack(const NodeId& from, const wire::LeafAck& ack);
+  // The leaf has dropped `store` from its table. That store may return with jobs, and no other store
+  // would notice, so the leaf keeps asking at its seeds.
+  void on_dropped(const NodeId& store);
 
   // Each seed has answered, or has had an interval to do so.
   bool have_had_time() const;
@@ -35,6 +38,7 @@ class LeafSeeds final {
     std::uint64_t token = 0;
     NodeId id{};            // The node that has answered last.
     std::string failure{};  // As last logged.
+    bool is_dropped = false;
   };
 
   bool is_due(const Seed& seed) const;

@@ -165,7 +165,11 @@ void StoreLinks::on_view(const NodeId& from, Incarnation life, const wire::LeafV
     if (const auto at = stores_.find(id); at != stores_.end()) at->second.is_retired = true;
   }
   const MemberRecord* sender = shared_.table.find(from);
-  if (sender != nullptr && sender->life->incarnation == life) stores_.at(from).view = view.version;
+  if (sender == nullptr || sender->life->incarnation != life) return;
+  Store& store = stores_.at(from);
+  store.view = view.version;
+  // A forgotten store that has returned alone is still on the others' list of retired stores.
+  if (store.reported == MemberState::kAlive) store.is_retired = false;
 }
 
 void StoreLinks::learn(const wire::ViewedStore& told, MonoTime dial_from) {
@@ -237,6 +241,7 @@ void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& tol
 void StoreLinks::forget(const NodeId& id) {
   const MemberState state = shared_.table.find(id)->state;
   shared_.outputs.emplace_back(MemberChanged{id, state, state, MemberChanged::What::kForgotten});
+  seeds_.on_dropped(id);
   shared_.table.remove(stores_.extract(id).key());
 }
 

@@ -173,6 +173,7 @@ void Peer::publish_advert() {
     advert.role.is_set = config.is_replica_set;
     advert.role.uses = router_.routing().choice().wanted();
     advert.role.handed_over = store()->job_transfer->has_handed_over(router_.routing().owner_of_new_jobs());
+    advert.role.is_written_off = store()->settings.freshness().written_off();
     host_report_.describe(advert.role);
     node_.owners.set(config.id, advert.role);
     router_.on_advert(config.id, advert);

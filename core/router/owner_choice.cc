@@ -48,16 +48,21 @@ std::optional<NodeId> OwnerChoice::find() const {
   if (const auto set = seed_of_a_set()) return set;
   // The first seed with a store is the owner, unless a seed that answers later leads to a set.
   if (node_.config.seeds.size() > 1 && !members_.ready()) return {};
+  // A store that is written off cannot change settings or reach the homes of cluster queues.
+  const auto is_written_off = [&](const NodeId& id) {
+    return node_.owners.role(id).is_written_off;
+  };
   for (const auto& seed : node_.config.seeds) {
-    if (const auto store = store_at(seed)) return store;
+    if (const auto store = store_at(seed); store && !is_written_off(*store)) return store;
   }
   // Any other store will do. To choose the same one at each start, all of them must be known.
   if (!members_.ready() || (discovery_ends_ != kNever && !members_.has_view())) return {};
+  const auto rank = [&](const NodeId& id) { return std::pair(is_written_off(id), id); };
   std::optional<NodeId> lowest;
   for (const auto& member : members_.members()) {
     // A set counts through its hosts, so that its random ID does not change anybody's choice.
     if (!is_live_store(member) || node_.owners.is_set(member.id())) continue;
-    if (!lowest || member.id() < *lowest) lowest = member.id();
+    if (!lowest || rank(member.id()) < rank(*lowest)) lowest = member.id();
   }
   return lowest ? successor_of(*lowest).value_or(*lowest) : lowest;
 }

@@ -132,6 +132,9 @@ TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of th
   advert.role.all_hosts = {{kOne, "h"}};
   CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_hosts_body")));
   CHECK(decode_advert(golden("advert_hosts_body")).value().role == advert.role);
+  advert.role = {.is_written_off = true};
+  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_written_off_body")));
+  CHECK(decode_advert(golden("advert_written_off_body")).value().role == advert.role);
 
   Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true, true, "*"};
   greeting.stated_level = 4;

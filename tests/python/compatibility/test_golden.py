@@ -486,6 +486,7 @@ EXPECTED = {
     "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, b"s", True, False, True, False, 0, [], False, False, "x"]],
     "hello_with_set_body": [[*GREETING_BEFORE_LEVEL, 4, b"s", True, False, True, True]],
     "advert_hosts_body": [[*ADVERT_BEFORE_RELEASE, "", [False, ONE, True, TWO, "s", ["h"], {ONE: "h"}]]],
+    "advert_written_off_body": [[*ADVERT_BEFORE_RELEASE, "", [*NO_ROLE, {}, True]]],
     "advert_level_body": [[*ADVERT_BEFORE_RELEASE, "0.4.0", NO_ROLE, 4]],
     "advert_of_future_body": [[*ADVERT_BEFORE_RELEASE, "9.0.0", NO_ROLE, 300, b"K" * 32, "x"]],
     "level_members_body": [

@@ -124,7 +124,35 @@ def test_two_stores_that_only_share_a_leaf_are_reported_until_one_joins_the_othe
             assert not troubles(status(address))
 
 
-def test_a_worker_leaves_a_removed_schedule_alone_at_a_store_that_has_joined_the_old_one(site):
+def test_a_forgotten_store_that_returns_alone_is_reported_and_the_advice_merges_it(site):
+    (site.folder / "shop.py").write_text(APP.replace('(schedule="every 1s")', ""))
+    old, new = reserved_endpoint(), reserved_endpoint()
+    options = ("--name", "anvil", "--data", site.folder / "anvil")
+    with Daemon(*options, listen=old) as anvil, headrace.connect(old) as client:
+        worker = site.start("--node", f"{old},{new}", leaf=("--leaf",), app="shop:app")
+        client.jobs.add("shop.mail", delay="8s")
+        anvil.kill()
+    with (
+        Daemon("--name", "birch", "--data", site.folder / "birch", listen=new),
+        headrace.connect(new) as client,
+    ):
+        wait_for(partial(offline_store, new, "anvil"), DEADLINE, interval=0.3)
+        run("host", "forget", "anvil", "--yes", "--node", new)
+        worker.wait_for_log("declared its queues")  # The app has neither queues nor schedules.
+        assert "$hook.shop.alert" in client.settings
+        with Daemon(*options, listen=old):
+            trouble = wait_for(
+                lambda: troubles(status(new)).get("cluster.split"), DEADLINE, interval=0.5
+            )
+            assert has_run(old, "shop.mail")
+        join, reinstate = (shlex.split(remedy["command"]) for remedy in trouble["remedies"])
+        run(*reinstate[1:])
+        with Daemon(*options, *join[2:], listen=old):
+            wait_for(lambda: not troubles(status(new)), DEADLINE, interval=0.5)
+            assert not troubles(status(old))
+
+
+def test_a_worker_that_declares_its_app_again_leaves_a_removed_schedule_alone(site):
     (site.folder / "shop.py").write_text(APP)
     with Daemon("--name", "anvil", "--data", site.folder / "anvil") as anvil:
         worker = site.start("--node", anvil.endpoint, leaf=("--leaf",), app="shop:app")
@@ -132,8 +160,22 @@ def test_a_worker_leaves_a_removed_schedule_alone_at_a_store_that_has_joined_the
         options = ("--name", "birch", "--data", site.folder / "birch", "--join", anvil.endpoint)
         with Daemon(*options) as birch, headrace.connect(birch.endpoint) as client:
             birch.wait_for_log("met the leaf")
+            wait_for(lambda: "$hook.shop.alert" in client.settings, DEADLINE)
+            anvil.stop()
+            wait_for(partial(offline_store, birch.endpoint, "anvil"), DEADLINE, interval=0.3)
+            run("host", "forget", "anvil", "--yes", "--node", birch.endpoint)
+            worker.wait_for_log("declared its queues")
+            assert not client.schedules.list()
+
+
+def test_a_worker_declares_nothing_again_at_the_successor_of_its_store(site):
+    (site.folder / "shop.py").write_text(APP)
+    with Daemon("--name", "anvil", "--data", site.folder / "anvil") as anvil:
+        worker = site.start("--node", anvil.endpoint, leaf=("--leaf",), app="shop:app")
+        options = ("--name", "birch", "--data", site.folder / "birch", "--join", anvil.endpoint)
+        with Daemon(*options) as birch:
+            birch.wait_for_log("met the leaf")
             run("host", "retire", "anvil", "--yes", "--node", anvil.endpoint)
             anvil.stop()
             time.sleep(6)  # The worker looks at its stores every 2 s.
-            assert not client.schedules.list()
             assert "declared its queues" not in worker.log()

@@ -32,6 +32,11 @@ struct SeedWorld : TravelWorld {
   void write_off(const TestPeer& store, TestPeer& at) {
     REQUIRE(call_at(at, call::ChangeSetting{{}, "$store." + store.id().hex(), Bytes("\xc2")}));
   }
+  void separate_stores() {
+    blocks = [](const TestPeer& from, const TestPeer& to, wire::Lane) {
+      return from.peer->config().has_store && to.peer->config().has_store;
+    };
+  }
   // A store of another cluster with the same name takes the address of `gone`.
   TestPeer& add_stranger_at(TestPeer& gone) {
     configure = [&](PeerConfig& config) {
@@ -313,6 +318,45 @@ TEST_CASE_METHOD(SeedWorld, "Leaves and stores stop trying a retired or forgotte
   };
   advance(5min);
   CHECK(dials == 0);
+}
+
+TEST_CASE_METHOD(SeedWorld, "A leaf serves a forgotten store that returns alone at a seed") {
+  TestPeer& leaf = join_worker(3, true);
+  owner.cut = true;
+  advance(20s);
+  write_off(owner, other);
+  advance(GENERATE(5s, 300s));
+  separate_stores();
+  owner.cut = false;
+  start_again(owner);
+  CHECK(runs_job_of(leaf, owner));
+  CHECK(state(other, owner) != "alive");
+}
+
+TEST_CASE_METHOD(SeedWorld, "A leaf serves no other cluster at the seed of a retired store") {
+  const TestPeer& leaf = join_worker(3, true);
+  retire_seed();
+  advance(2min);
+  separate_stores();
+  const TestPeer& stranger = add_stranger_at(owner);
+  advance(2min);
+  CHECK(state(leaf, stranger) == "unknown");
+}
+
+TEST_CASE_METHOD(SeedWorld, "A worker prefers any other store to one that is written off") {
+  const bool is_leaf = GENERATE(false, true), has_two_seeds = GENERATE(false, true);
+  CAPTURE(is_leaf, has_two_seeds);
+  write_off(owner, other);
+  advance(5s);
+  if (has_two_seeds) configure = [](PeerConfig& config) { config.seeds = {"c1", "c2"}; };
+  CHECK(call_at(join_worker(3, is_leaf), call::ChangeSetting{{}, "colour", Bytes("\x01")}));
+
+  REQUIRE(call_at(other, call::ChangeSetting{{}, "$store." + owner.id().hex(), {}}));
+  advance(5s);
+  NewJob job = new_job();
+  job.not_before = now.wall + 1h;
+  add_at(join_worker(4, is_leaf), job);
+  CHECK(unfinished(owner) == 1);
 }
 
 TEST_CASE_METHOD(SeedWorld, "Nobody joins another cluster at the address of an absent store") {
