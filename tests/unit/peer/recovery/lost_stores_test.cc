@@ -349,12 +349,13 @@ TEST_CASE_METHOD(SeedWorld, "A worker prefers any other store to one that is wri
   write_off(owner, other);
   advance(5s);
   if (has_two_seeds) configure = [](PeerConfig& config) { config.seeds = {"c1", "c2"}; };
-  CHECK(call_at(join_worker(3, is_leaf), call::ChangeSetting{{}, "colour", Bytes("\x01")}));
+  NewJob job = new_job();
+  job.not_before = now.wall + 1h;
+  add_at(join_worker(3, is_leaf), job);
+  CHECK(unfinished(other) == 1);
 
   REQUIRE(call_at(other, call::ChangeSetting{{}, "$store." + owner.id().hex(), {}}));
   advance(5s);
-  NewJob job = new_job();
-  job.not_before = now.wall + 1h;
   add_at(join_worker(4, is_leaf), job);
   CHECK(unfinished(owner) == 1);
 }
