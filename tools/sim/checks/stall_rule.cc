@@ -117,12 +117,19 @@ void StallRule::check_failures(const Machine& owner, const call::ProgressReport&
   };
   std::set<std::string> running;
   for (const auto& [number, token] : disk.active) running.insert(topic_of(number));
+  // The owner may accept a result long after the handler has returned.
+  std::set<std::string> succeeding;
+  for (const auto& [number, row] : disk.jobs) {
+    if (row.state != JobState::kSucceeded || !disk.tags.contains(number)) continue;
+    state.succeeded.insert(number);
+    if (!before.succeeded.contains(number)) succeeding.insert(topic_of(number));
+  }
   const MonoTime now = world_.events.now();
   for (const auto& [number, row] : disk.jobs) {
     if (is_terminal(row.state)) continue;
     const job::Standing job = standing_in(row.body);
     const std::string topic = topic_of(number);
-    if (job.attempts == 0 || job.waits() || topic.empty() ||
+    if (job.attempts == 0 || job.waits() || topic.empty() || succeeding.contains(topic) ||
         before.useful_runs[topic] != state.useful_runs[topic])
       continue;
     Failing& failing = state.failing[number] =

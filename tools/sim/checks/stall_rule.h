@@ -11,6 +11,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,7 @@ class StallRule final {
     std::map<std::string, Wait> waits;                 // By topic.
     std::size_t activities = 0;                        // Their number at the last check.
     std::map<std::uint64_t, Failing> failing{};        // By the job's number.
+    std::set<std::uint64_t> succeeded{};
   };
 
   // The topics with due jobs, each with its excuse if it has one.
