@@ -138,6 +138,7 @@ void StoreLinks::on_ack(const NodeId& from, Incarnation life, const wire::LeafAc
   }
   if (ack.admitted) {
     confirm(*record);
+    warn_if_retired(*record);
   } else if (ack.advert_version != 0) {
     ping(from, wire::Lane::kData);
   }
@@ -168,6 +169,7 @@ void StoreLinks::on_view(const NodeId& from, Incarnation life, const wire::LeafV
   if (sender == nullptr || sender->life->incarnation != life) return;
   Store& store = stores_.at(from);
   store.view = view.version;
+  store.lists_as_retired = view.retired;
   // A forgotten store that has returned alone is still on the others' list of retired stores.
   if (store.reported == MemberState::kAlive) store.is_retired = false;
 }
@@ -416,6 +418,18 @@ bool StoreLinks::awaits_first_answer() const {
     const Store& store = one.second;
     return !store.was_connected && store.reported <= MemberState::kSuspect && store.warning.empty();
   });
+}
+
+void StoreLinks::warn_if_retired(const MemberRecord& record) {
+  const auto lists_it = [&](const auto& other) {
+    return std::ranges::count(other.second.lists_as_retired, record.id()) > 0 &&
+           shared_.table.find(other.first)->live();
+  };
+  if (!record.live() || std::ranges::none_of(stores_, lists_it)) return;
+  warn(stores_.at(record.id()), LogCode::warning("leaf.store_returned"),
+       "this leaf also works for node " + record.about().name +
+           ", which the cluster has retired or forgotten; until that node joins the cluster, a "
+           "schedule can fire twice; `headrace status` shows what to do");
 }
 
 void StoreLinks::warn(Store& store, LogCode code, const std::string& text) {

@@ -56,6 +56,7 @@ class StoreLinks final {
     bool was_connected = false;
     bool has_answered = false;
     bool is_retired = false;
+    std::vector<NodeId> lists_as_retired{};
     std::string warning{};  // As last logged.
 
     // The present connections. The token is 0 while the store is not dialled.
@@ -76,6 +77,7 @@ class StoreLinks final {
   void set_state(const MemberRecord& record, MemberState state);
   void confirm(const MemberRecord& record);
   void judge(const MemberRecord& record);
+  void warn_if_retired(const MemberRecord& record);
   void warn(Store& store, LogCode code, const std::string& text);
 
   bool should_dial(const MemberRecord& record) const;

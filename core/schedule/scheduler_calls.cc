@@ -205,8 +205,8 @@ std::string Scheduler::warning_for(const Record& before, const call::ChangeSched
     return declares + ", which " + describe(ended->by) + " removed at " +
            format_rfc3339(ended->at) +
            (stays_removed(before, call.by, changes)
-                ? ": it stays removed until its definition changes or you run `headrace schedule "
-                  "resume`"
+                ? ": a starting worker restores the schedules of its tasks; any other schedule "
+                  "stays removed until its definition changes or you run `headrace schedule resume`"
                 : ": the schedule is restored");
   }
   if (is_taken_over(before, call, declared_)) {

@@ -51,10 +51,10 @@ Trouble separate_store(const call::NodeReport::Store& store, const Member& leaf,
               printable(store.endpoint) + ", which has not joined this cluster. That store " +
               "has its own queues, keys and schedules, so a schedule can fire twice. If the " +
               "two clusters should stay separate, give each its own workers.",
-          {{"To merge them, restart " + name + " with this option",
-            "headrace node --join " + shell_word(own_store.endpoint)},
-           {"If you have forgotten " + name + ", to undo that before the restart",
-            command_at(own_store, "settings remove " + shell_word("$store." + store.id.hex()))}}};
+          {{"If you have forgotten " + name + ", to undo that first",
+            command_at(own_store, "settings remove " + shell_word("$store." + store.id.hex()))},
+           {"To merge the clusters, restart " + name + " with this option",
+            "headrace node --join " + shell_word(own_store.endpoint)}}};
 }
 
 }  // namespace

@@ -115,9 +115,9 @@ def test_two_stores_that_only_share_a_leaf_are_reported_until_one_joins_the_othe
             )
             assert (trouble["severity"], trouble["subject"]) == ("warning", "anvil")
             assert address in trouble["message"]
-            assert f"remove '$store.{anvil.ready['id']}'" in trouble["remedies"][1]["command"]
+            assert f"remove '$store.{anvil.ready['id']}'" in trouble["remedies"][0]["command"]
             assert troubles(status(address))["cluster.split"]["subject"] == "birch"
-        join = shlex.split(trouble["remedies"][0]["command"])[2:]
+        join = shlex.split(trouble["remedies"][1]["command"])[2:]
         with Daemon(*options, *join, listen=address):
             time.sleep(12)  # A leaf reports a store after 10 s.
             assert not troubles(status(birch.endpoint))
@@ -145,7 +145,8 @@ def test_a_forgotten_store_that_returns_alone_is_reported_and_the_advice_merges_
                 lambda: troubles(status(new)).get("cluster.split"), DEADLINE, interval=0.5
             )
             assert has_run(old, "shop.mail")
-        join, reinstate = (shlex.split(remedy["command"]) for remedy in trouble["remedies"])
+            worker.wait_for_log("anvil, which the cluster has retired or forgotten")
+        reinstate, join = (shlex.split(remedy["command"]) for remedy in trouble["remedies"])
         run(*reinstate[1:])
         with Daemon(*options, *join[2:], listen=old):
             wait_for(lambda: not troubles(status(new)), DEADLINE, interval=0.5)
@@ -166,6 +167,22 @@ def test_a_worker_that_declares_its_app_again_leaves_a_removed_schedule_alone(si
             run("host", "forget", "anvil", "--yes", "--node", birch.endpoint)
             worker.wait_for_log("declared its queues")
             assert not client.schedules.list()
+
+
+def test_a_suspended_schedule_outlasts_a_workers_start_and_a_removed_one_returns(site):
+    (site.folder / "shop.py").write_text(APP)
+    with (
+        Daemon("--data", site.folder / "anvil") as anvil,
+        headrace.connect(anvil.endpoint) as client,
+    ):
+        start = partial(site.start, "--node", anvil.endpoint, "--processes=1", app="shop:app")
+        start()
+        run("schedule", "remove", "shop.tick", "--node", anvil.endpoint)
+        start().wait_for_log("a starting worker restores the schedules of its tasks")
+        assert "shop.tick" in client.schedules
+        run("schedule", "suspend", "shop.tick", "--node", anvil.endpoint)
+        start()
+        assert [info.state for info in client.schedules.list()] == ["suspended"]
 
 
 def test_a_worker_declares_nothing_again_at_the_successor_of_its_store(site):

@@ -135,7 +135,8 @@ int run_schedule(const Arguments& arguments) {
        schedule_command(
            "remove", "remove a schedule, and keep its jobs",
            "Remove a schedule. The jobs that it has added remain. A program or a "
-           "daemon's file that defines the same schedule again does not bring it back.",
+           "daemon's file that defines the same schedule again does not bring it back. But a "
+           "starting worker restores the schedules of its tasks, so suspend those instead.",
            remove_schedule)},
       arguments, {"headrace schedule set nightly 'daily 03:00' --job report.make"});
 }

@@ -56,7 +56,8 @@ class NewStoreWatch:
                 _log.warning(
                     "worker.store_replaced",
                     "the stores at which this worker has declared its app are offline, so the "
-                    "worker has declared its queues, tasks and schedules again; run "
+                    "worker has declared its queues, tasks and schedules again; a new store lacks "
+                    "the changes that you made by hand, such as the removal of a schedule; run "
                     "`headrace status` to see whether jobs wait in an old store",
                 )
         except Error:

@@ -331,6 +331,11 @@ TEST_CASE_METHOD(SeedWorld, "A leaf serves a forgotten store that returns alone 
   start_again(owner);
   CHECK(runs_job_of(leaf, owner));
   CHECK(state(other, owner) != "alive");
+  advance(1min);
+  const auto warns = [](const std::string& note) {
+    return note.find("twice") != std::string::npos;
+  };
+  CHECK(std::ranges::count_if(leaf.notes, warns) == 1);
 }
 
 TEST_CASE_METHOD(SeedWorld, "A leaf serves no other cluster at the seed of a retired store") {
