@@ -48,7 +48,7 @@ std::optional<NodeId> OwnerChoice::find() const {
   if (const auto set = seed_of_a_set()) return set;
   // The first seed with a store is the owner, unless a seed that answers later leads to a set.
   if (node_.config.seeds.size() > 1 && !members_.ready()) return {};
-  // A store that is written off cannot change settings or reach the homes of cluster queues.
+  // A store that is written off gets no cluster settings, so much of its work waits.
   const auto is_written_off = [&](const NodeId& id) {
     return node_.owners.role(id).is_written_off;
   };
