@@ -119,9 +119,7 @@ void StallRule::check_failures(const Machine& owner, const call::ProgressReport&
   for (const auto& [number, token] : disk.active) running.insert(topic_of(number));
   // The owner may accept a result long after the handler has returned.
   std::set<std::string> succeeding;
-  for (const auto& [number, row] : disk.jobs) {
-    if (row.state != JobState::kSucceeded || !disk.tags.contains(number)) continue;
-    state.succeeded.insert(number);
+  for (const auto number : state.succeeded) {
     if (!before.succeeded.contains(number)) succeeding.insert(topic_of(number));
   }
   const MonoTime now = world_.events.now();
@@ -163,6 +161,11 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report,
   Owner before = std::exchange(
       state,
       {owner.incarnation(), world_.ledger.useful_runs(), {}, world_.ledger.activities().size()});
+  const Shadow::Image& disk = owner.shadow().written();
+  for (const auto& [number, row] : disk.jobs) {
+    if (row.state == JobState::kSucceeded && disk.tags.contains(number))
+      state.succeeded.insert(number);
+  }
   if (before.life != state.life) return;
   const MonoTime now = world_.events.now();
   auto useful_runs = state.useful_runs;
