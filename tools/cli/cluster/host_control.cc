@@ -111,8 +111,8 @@ Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
     const auto hint = did_you_mean(name, names);
     return fail(Code::kNotFound,
                 "no store has the name or ID " + shown(name) +
-                    (hint.empty() ? "; a new store learns of a lost store within about 20 s, if "
-                                    "that store's workers run; nodes without a store own no jobs, "
+                    (hint.empty() ? "; if that store has just been replaced, try again when its "
+                                    "workers have reported it; nodes without a store own no jobs, "
                                     "and the cluster forgets them by itself"
                                   : hint));
   }
