@@ -420,12 +420,14 @@ bool StoreLinks::awaits_first_answer() const {
   });
 }
 
+// A store that returns and joins can admit the leaf before the other stores' new lists arrive.
 void StoreLinks::warn_if_retired(const MemberRecord& record) {
+  if (!record.live() || shared_.now - record.since < kWarnOfStoreAfter) return;
   const auto lists_it = [&](const auto& other) {
     return std::ranges::count(other.second.lists_as_retired, record.id()) > 0 &&
            shared_.table.find(other.first)->live();
   };
-  if (!record.live() || std::ranges::none_of(stores_, lists_it)) return;
+  if (std::ranges::none_of(stores_, lists_it)) return;
   warn(stores_.at(record.id()), LogCode::warning("leaf.store_returned"),
        "this leaf also works for node " + record.about().name +
            ", which the cluster has retired or forgotten; until that node joins the cluster, a "

@@ -11,6 +11,10 @@ using namespace std::chrono_literals;
 
 enum class AwayBy : std::uint8_t { kPause, kSuspend, kPartition };
 
+bool warns_of_returned_store(const std::string& note) {
+  return note.find("a schedule can fire twice") != std::string::npos;
+}
+
 // `owner` is the only seed of all other nodes.
 struct SeedWorld : TravelWorld {
   TestPeer& join_worker(std::uint64_t number, bool is_leaf) {
@@ -332,10 +336,26 @@ TEST_CASE_METHOD(SeedWorld, "A leaf serves a forgotten store that returns alone 
   CHECK(runs_job_of(leaf, owner));
   CHECK(state(other, owner) != "alive");
   advance(1min);
-  const auto warns = [](const std::string& note) {
-    return note.find("twice") != std::string::npos;
+  CHECK(std::ranges::count_if(leaf.notes, warns_of_returned_store) == 1);
+}
+
+TEST_CASE_METHOD(SeedWorld, "A leaf does not warn of a forgotten store that returns and joins") {
+  const TestPeer& leaf = join_worker(3, true);
+  owner.cut = true;
+  advance(20s);
+  write_off(owner, other);
+  advance(5s);
+  blocks = [&](const TestPeer& from, const TestPeer& to, wire::Lane) {
+    return &from == &other && &to == &leaf;
   };
-  CHECK(std::ranges::count_if(leaf.notes, warns) == 1);
+  owner.cut = false;
+  start_again(owner);
+  advance(1s);
+  REQUIRE(state(leaf, owner) == "alive");
+  blocks = {};
+  advance(1min);
+  CHECK(state(other, owner) == "alive");
+  CHECK(std::ranges::none_of(leaf.notes, warns_of_returned_store));
 }
 
 TEST_CASE_METHOD(SeedWorld, "A leaf serves no other cluster at the seed of a retired store") {
