@@ -36,6 +36,8 @@ network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } 
 setup_clients() {
   setup_groups=clients setup_apt
   command -v npm >/dev/null || setup_groups=npm setup_apt
+  # With an empty cache, three tests would compile Go's standard library at once, within their time limits.
+  (cd bindings/go && go build ./...)
 }
 
 subject optimized "The expensive cases and checks that CI leaves out, the site, and the fault tests with a fresh seed"
