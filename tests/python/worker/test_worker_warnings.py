@@ -1,5 +1,7 @@
 """A worker warns where it cannot do what its user probably expects."""
 
+import sys
+
 import headrace
 import pytest
 from headrace._worker import cpu_quota, key_checks, options
@@ -226,7 +228,8 @@ def test_a_worker_warns_of_mistakes_in_hooks_and_tasks(site):
     topics = [line.split()[4] for line in logged(site, "task.outcome_swallowed")]
     assert topics == ["lab.busy", "lab.async_busy"]
 
-    with pytest.raises(headrace.JobFailed, match="BdbQuit"):
+    end_of_pdb = "SystemExit" if sys.version_info >= (3, 14) else "BdbQuit"
+    with pytest.raises(headrace.JobFailed, match=end_of_pdb):
         client.jobs.add("lab.debugged").result(DEADLINE)
     assert "--foreground" in logged(site, "job.handler_failed")[0]
 
