@@ -1,7 +1,6 @@
 // Calls about jobs. calls.h explains what a call type declares.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -30,13 +29,6 @@ struct AddJobs {  // Stores all jobs or none, unless `joined`.
   bool joined = false;        // Each job is an add of its own: see joined_adds.h.
   AddLabel label{};
 
-  const Need* needs() const {
-    const auto has_unique_after = [](const NewJob& job) {
-      return job.extras && job.extras->unique_after != UniqueAfter::kAny;
-    };
-    if (std::ranges::any_of(jobs, has_unique_after)) return &kNeedsUniqueAfter;
-    return std::ranges::any_of(jobs, &NewJob::needs_stored_stops) ? &kNeedsStopOptions : nullptr;
-  }
   template <typename Fields>
   void fields(Fields& f) {
     f.flag(repeat)
@@ -82,7 +74,7 @@ struct GetJob {
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.id(id).later(result_bytes, std::uint64_t{limits::kResultInRow}).later(payload, false);
+    f.id(id).number(result_bytes).flag(payload);
   }
 };
 
@@ -99,9 +91,22 @@ struct FindJobs {
   void fields(Fields& f) {
     f.number(filter.state, static_cast<std::uint64_t>(kLastJobState))
         .text(filter.topic, limits::kTopicBytes);
-    f.number(filter.limit).later(filter.newest, false);
-    f.later(query.detail, JobQuery::Detail::kAsReleased);
-    if (QueryFields rest{filter, query}; query.detail != JobQuery::Detail::kAsReleased) f.one(rest);
+    f.number(filter.limit).flag(filter.newest);
+    f.number(query.detail, static_cast<std::uint64_t>(JobQuery::Detail::kCount));
+    f.id(query.owner).number(query.above).number(query.below);
+    f.numbers(filter.states, limits::kFilterStates, static_cast<std::uint64_t>(kLastJobState));
+    f.text(filter.queue, limits::kQueueNameBytes).text(filter.where, limits::kSelectorBytes);
+    f.text(filter.key, limits::kJobKeyBytes)
+        .text(filter.tag, limits::kNameBytes)
+        .text(filter.id_part, 2 * sizeof(JobId));
+    f.time(filter.since).time(filter.until).number(filter.min_attempts).number(filter.max_attempts);
+    unsigned retried = filter.retried ? 1U + unsigned{*filter.retried} : 0U;
+    f.number(retried, 2).text(filter.worker, limits::kNameBytes);
+    if (retried != 0) filter.retried = retried == 2;
+    f.ids(query.workers, limits::kMembers + 1);
+    f.texts(query.queues, limits::kSettings, limits::kQueueNameBytes).flag(query.other_queues);
+    f.bin(filter.credential, limits::kFrameBytes).bin(filter.tenant, limits::kFrameBytes);
+    f.flag(query.without_tenant).flag(query.only_open_parents).flag(query.only_roots);
   }
 };
 
@@ -117,13 +122,9 @@ struct WaitJob {
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.id(id).span(patience).later(result_bytes, std::uint64_t{limits::kResultInRow});
+    f.id(id).span(patience).number(result_bytes);
   }
 };
-
-inline constexpr Need kNeedsJobKills{Feature::kJobKills, "cannot kill jobs"};
-inline constexpr Need kNeedsJobChanges{Feature::kJobChanges,
-                                       "cannot change the priority or the delay of jobs"};
 
 // Every change is idempotent.
 struct ChangeJobs {
@@ -141,10 +142,6 @@ struct ChangeJobs {
   std::optional<std::uint8_t> priority{};
   bool run_now = false;
 
-  const Need* needs() const {
-    if (how == How::kAmend) return &kNeedsJobChanges;
-    return kill_after ? &kNeedsJobKills : nullptr;
-  }
   NodeId addressee() const { return owner; }
   template <typename Fields>
   void fields(Fields& f) {

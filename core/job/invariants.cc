@@ -402,11 +402,10 @@ void ReroutedJobs::invariants() const {
             (jobs.empty() || queues_.all()[queue].halted.empty()),
         "A queue has a limited number of rerouted jobs, and none while it is halted.");
     for (const auto& [number, job] : jobs) {
-      HEADRACE_INVARIANT(job.needs.any(), "A rerouted job was tried, or needs a feature.");
+      HEADRACE_INVARIANT(!job.needs.tried.empty(), "A rerouted job was tried.");
     }
     if (jobs.empty() || reviews_due_.contains(queue)) continue;
     const Entry& first = jobs.begin()->second;
-    if (first.needs.feature) continue;  // There may be no such worker.
     const auto will_be_asked = [&, number = queue](const auto& one) {
       const Window& window = one.second;
       const bool may_try = first.needs.is_untried(window);

@@ -1,5 +1,5 @@
 // The messages that an owner and a consumer exchange about a run, between its dispatch and its end.
-// Release 0.1 is sent none of them. Each is encoded as [kind, number, fields...], and may be lost.
+// Each is encoded as [kind, number, fields...], and may be lost.
 #pragma once
 
 #include "core/base/words.h"
@@ -80,14 +80,14 @@ struct Report {
   bool will_be_killed = false;  // The process is about to be killed on purpose.
   // With `will_be_killed`, the time limit that this run has exceeded, in milliseconds.
   std::uint64_t exceeded_limit = 0;
-  bool takes_grants = false;  // The consumer knows Terms::granted and Terms::place.
+  bool is_fenced = false;  // See Terms::fenced. Only such a report can back Terms::granted.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
     f.later(awaited, JobId{}).later(asks_start, false);
     f.later(will_be_killed, false).later(exceeded_limit, std::uint64_t{0});
-    f.later(takes_grants, false);
+    f.later(is_fenced, false);
   }
 };
 

@@ -62,7 +62,8 @@ bool Filter::takes_standing(const Standing& job, const ViewContext& from) const 
 bool Filter::asks_for_contents() const {
   return !counts() || query_.only_roots || topics_ || !where_.selects_all() || given_.since ||
          given_.until || !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
-         !given_.id_part.empty() || !query_.queues.empty() || selects_adder(given_, query_);
+         !given_.id_part.empty() || !query_.queues.empty() || !given_.credential.empty() ||
+         !given_.tenant.empty() || query_.without_tenant;
 }
 
 bool Filter::takes_contents(const Job& job, const ViewContext& from) const {

@@ -74,7 +74,7 @@ void tell_deliveries(JobInfo& info, const Job& job) {
                    .ended = info.finished,
                    .outcome = active ? DeliveryOutcome::kActive : DeliveryOutcome::kSucceeded});
   }
-  // An owner of an older release has counted its deliveries, but has not logged them.
+  // The row of an older release counts its deliveries, but has no log of them.
   const auto unlogged = info.deliveries - std::min<std::uint64_t>(info.deliveries, log.size());
   info.delivery_log_dropped = std::max(job.delivery_log->dropped, unlogged);
 }
@@ -134,7 +134,7 @@ JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail deta
   const bool brief = detail == JobQuery::Detail::kBrief;
   if (!brief) info.error = job.error;
   if (!brief) info.errors = job.errors;
-  if (detail != JobQuery::Detail::kAsReleased) tell_extended(info, job, from);
+  tell_extended(info, job, from);
   if (detail == JobQuery::Detail::kAll) tell_texts(info, job);
   info.state = state_of(job, from);
   if (info.state == JobState::kSucceeded && !brief && job.result_bytes <= limits::kResultInRow) {

@@ -25,7 +25,7 @@ JobInfo to_info(const Job& job, const ViewContext& from);
 // Describes a job for a list, without the parts that may be long.
 JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail detail);
 
-// The bytes that `detail` adds to a row of release 0.1. A list is cut at kDetailBytes, and its
+// The bytes that `detail` adds to a brief row. A list is cut at kDetailBytes, and its
 // caller then asks for the rest.
 std::size_t detail_bytes(const Job& job, JobQuery::Detail detail);
 inline constexpr std::size_t kDetailBytes = 1 << 20;

@@ -79,8 +79,7 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
   wire::Writer out(bytes);
   const auto has = parts_of(job);
   out.u64(has);
-  // Releases before 0.4 ignore unknown flags, and would run a parent at once. They expect a number
-  // here, so they refuse the job.
+  // A job of a workflow has one more value here: its wait, or nil.
   if (job.wait) {
     call::Put::whole(bytes, const_cast<PartsWait&>(*job.wait));
   } else if (job.linked) {

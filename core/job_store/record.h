@@ -236,12 +236,6 @@ struct Job : Standing {
   const JobId& add() const { return wait->key_is_add ? wait->key : link->add; }
   std::uint64_t run() const { return link->run != 0 ? link->run : run_at(added); }
   bool is_root() const { return wait && link->key.is_zero() && wait->mode != PartsMode::kOnError; }
-  // Whether an owner of release 0.4 would ignore a rule of this job.
-  bool needs_facts() const {
-    return link->deadline || !link->scope.is_zero() || !link->held_keys.empty() ||
-           wait->stops_on_failure || extended->awaits_root ||
-           extras->key_until != KeyUntil::kReturned;
-  }
   bool stored() const { return level != Level::kMemory; }
   // Whether encode_errors() has anything to write.
   bool has_errors() const {

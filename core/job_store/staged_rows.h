@@ -1,7 +1,7 @@
 // The rows of a large add or result that are written over several turns, before their standings.
 //
 // An add's rows have job numbers that the store has not reached yet, and a result's rows belong to
-// a running job. After a crash, Journal::sweep() of every release erases both kinds. One thread.
+// a running job. After a crash, Journal::sweep() erases both kinds. One thread.
 #pragma once
 
 #include <memory>

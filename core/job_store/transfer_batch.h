@@ -35,7 +35,7 @@ struct TransferLabel {
     kToHome,
     kMove,      // From a queue's home to the next home.
     kBequest,   // To the successor of a node that hands its jobs over.
-    kFinished,  // Finished jobs of any queue. Without Feature::kMovedHistory, only failures.
+    kFinished,  // Finished jobs of any queue.
     kEvents,    // Durable events instead of jobs.
   };
   NodeId from{};

@@ -70,7 +70,7 @@ struct QueueSpec {
 
 // These three fail with kInvalid, and name the value and the rule.
 Result<void> check_queue_name(std::string_view name);
-// Returns the first error but applies the other options, since a later release may have set them.
+// Returns the first error but applies the other options.
 Result<void> read_options(QueueSpec& queue, const ParamSet& options);
 // Returns `options` with `changes` applied. A nil value removes an option.
 Result<ParamSet> change_options(std::string_view queue, ParamSet options, const ParamSet& changes);

@@ -16,7 +16,7 @@ namespace headrace::job {
 inline constexpr std::string_view kQueueRecords = "$queue.";
 // Followed by a node's name or ID in hex. The value is that name or ID.
 inline constexpr std::string_view kSuspendedRecords = "$suspended.";
-// Followed by a host's name in hex. The value is the name. Releases 0.1 and 0.2 ignore these.
+// Followed by a host's name in hex. The value is the name.
 inline constexpr std::string_view kDrainedRecords = "$drained.";
 
 class QueueTable final {

@@ -16,7 +16,7 @@
 
 namespace headrace::job {
 
-// The prefix of the shared records. Releases 0.1 to 0.3 replicate these records, but ignore them.
+// The prefix of the shared records.
 inline constexpr std::string_view kTaskRecords = "$task.";
 // A job with this tag gets none of the options that a job could set itself from its task.
 inline constexpr std::string_view kOwnOptionsTag = "headrace.own-options";

@@ -1,5 +1,5 @@
 // Hosts. A host is a daemon together with the workers that follow it. A worker names its host in
-// the tag `headrace.host`, which nodes of every release pass on. A node without that tag is its own
+// the tag `headrace.host`. A node without that tag is its own
 // host. Pure functions; any thread.
 #pragma once
 

@@ -59,19 +59,12 @@ void read_numbers(Reader& in, std::vector<std::uint64_t>& numbers) {
 
 void encode(Bytes& bytes, const JobItem& item) {
   Writer out(bytes);
-  const bool large = item.added || item.result_bytes != limits::kResultInRow;
-  const bool has_level = item.added && item.priority && item.level != kUnknownLevel;
-  const bool is_last = has_level && item.last_attempt;
-  out.array(item.added ? (is_last ? 19 : has_level ? 18 : item.priority ? 17 : 16) : large ? 14 : 13).u64(number(Kind::kJobItem));
+  out.array(17).u64(number(Kind::kJobItem));
   encode(out, item.window);
   encode(out, item.head);
   out.u64(item.token.life).u64(item.token.number).u64(item.job_number).id(item.id).text(item.topic);
   out.u64(item.attempt).u64(item.deliveries).bin(item.params).bin(item.payload.inlined).u64(item.payload.blob);
-  if (large) out.u64(item.result_bytes);
-  if (item.added) out.time(*item.added).bin(item.terms);
-  if (item.added && item.priority) out.u64(*item.priority);
-  if (has_level) out.u64(item.level);
-  if (is_last) out.boolean(true);
+  out.time(item.added).bin(item.terms).u64(item.priority).boolean(item.last_attempt);
 }
 
 bool decode(Reader& in, JobItem& item) {
@@ -87,35 +80,26 @@ bool decode(Reader& in, JobItem& item) {
   item.params = in.bin(limits::kParamsBytes);
   item.payload.inlined = in.bin(limits::kChunkBytes);
   item.payload.blob = in.u64();
-  if (!in.at_end()) item.result_bytes = in.u64();
-  if (!in.at_end()) item.added = in.time();
-  if (!in.at_end()) item.terms = in.bin(2 * kNotesBytes);
-  if (!in.at_end()) item.priority = static_cast<std::uint8_t>(in.u64(9));
-  if (!in.at_end()) item.level = in.u64();
-  if (!in.at_end()) item.last_attempt = in.boolean();
+  item.added = in.time();
+  item.terms = in.bin(2 * kNotesBytes);
+  item.priority = static_cast<std::uint8_t>(in.u64(9));
+  item.last_attempt = in.boolean();
   return in.ok();
 }
 
 void encode(Bytes& bytes, const JobDone& done) {
   Writer out(bytes);
-  // Owners up to release 0.3 refuse more than 32 bits in `retry after`, and ignore the last field.
-  constexpr Millis kLongestInPlace{UINT32_MAX};
-  const bool is_long = done.retry_after > kLongestInPlace;
-  const bool flagged = done.cannot_run || done.may_pause || is_long;
-  const std::size_t more = done.took ? (is_long ? 8 : flagged ? 7 : 5) : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
-  out.array(8 + more).u64(number(Kind::kJobDone));
+  const bool flagged = done.cannot_run || done.may_pause;
+  out.array(flagged ? 15 : 13).u64(number(Kind::kJobDone));
   out.u64(done.token.life).u64(done.token.number).u64(done.job_number);
   out.u64(done.end).bin(done.result).bin(done.error);
   if (done.retry_after) {
-    out.i64(std::min(*done.retry_after, kLongestInPlace).count());
+    out.i64(done.retry_after->count());
   } else {
     out.nil();
   }
-  if (more > 0) out.bin(done.traceback);
-  if (more > 1) out.u64(done.blob);
-  if (done.took) out.i64(done.took->count()).bin(done.notes).u64(done.outputs);
-  if (done.took && flagged) out.boolean(done.cannot_run).boolean(done.may_pause);
-  if (done.took && is_long) out.i64(done.retry_after->count());
+  out.bin(done.traceback).u64(done.blob).i64(done.took.count()).bin(done.notes).u64(done.outputs);
+  if (flagged) out.boolean(done.cannot_run).boolean(done.may_pause);
 }
 
 bool decode(Reader& in, JobDone& done) {
@@ -125,17 +109,15 @@ bool decode(Reader& in, JobDone& done) {
   done.end = static_cast<std::uint8_t>(in.u64(4));
   done.result = in.bin(limits::kResultInRow);
   done.error = in.bin(limits::kErrorBytes);
-  if (!in.try_nil()) done.retry_after = Millis{in.u64(UINT32_MAX)};
-  if (!in.at_end()) done.traceback = in.bin(kTracebackBytes);
-  if (!in.at_end()) done.blob = in.u64();
-  if (in.at_end()) return in.ok();
+  if (!in.try_nil()) done.retry_after = Millis{in.u64(kLongestDuration.count())};
+  done.traceback = in.bin(kTracebackBytes);
+  done.blob = in.u64();
   done.took = Micros{in.u64(1ULL << 50)};
   done.notes = in.bin(kNotesBytes);
   done.outputs = in.u64(limits::kOutputBytes);
   if (in.at_end()) return in.ok();
   done.cannot_run = in.boolean();
   done.may_pause = in.boolean();
-  if (!in.at_end()) done.retry_after = Millis{in.u64(kLongestDuration.count())};
   return in.ok();
 }
 
@@ -154,12 +136,12 @@ bool decode(Reader& in, JobDoneAck& ack) {
 }
 
 void encode(Bytes& out, const JobHandBack& back) {
-  encode_claims(out, Kind::kJobHandBack, back.jobs, back.started ? 3 : 2);
-  if (back.started) Writer(out).boolean(true);
+  encode_claims(out, Kind::kJobHandBack, back.jobs, 3);
+  Writer(out).boolean(back.started);
 }
 
 bool decode(Reader& in, JobHandBack& back) {
-  if (decode_claims(in, back.jobs) && !in.at_end()) back.started = in.boolean();
+  if (decode_claims(in, back.jobs)) back.started = in.boolean();
   return in.ok();
 }
 

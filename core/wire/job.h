@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "core/wire/codec.h"
-#include "core/wire/protocol_level.h"
 #include "core/wire/window.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
@@ -44,14 +43,10 @@ struct JobItem {
   std::uint32_t deliveries = 1;
   BytesView params;
   PayloadRef payload;
-  std::uint64_t result_bytes = limits::kResultInRow;  // the largest result that its owner takes
-  std::optional<WallTime> added{};                    // none: its owner is of release 0.1
-  BytesView terms{};                                  // job::Terms, if they are not the usual ones
-  // Only with `added`. None: its owner is of release 0.2 or older, and takes no JobDone that hands back.
-  std::optional<std::uint8_t> priority{};
-  // Only with `priority`. The owner states its level only to a consumer of level 4 or higher.
-  ProtocolLevel level = kUnknownLevel;
-  bool last_attempt = false;  // Only with `level`.
+  WallTime added{};
+  BytesView terms{};  // job::Terms, if they are not the usual ones
+  std::uint8_t priority = 4;
+  bool last_attempt = false;
 };
 void encode(Bytes& out, const JobItem& item);
 bool decode(Reader& in, JobItem& item);
@@ -69,10 +64,10 @@ struct JobDone {
   std::optional<Millis> retry_after;
   BytesView traceback{};
   std::uint64_t blob = 0;  // if set, the result: one larger than limits::kResultInRow
-  std::optional<Micros> took{};  // none: its consumer is of release 0.1
+  Micros took{};
   BytesView notes{};             // job::Notes, if the owner may not have them
   std::uint64_t outputs = 0;     // so many bytes at the end of the result are none of it, but jobs to add
-  // These two are sent only with `took`. Owners of release 0.2 and older ignore them.
+  // These two are sent only if one of them is set.
   bool cannot_run = false;  // `end` counts only if no other consumer is left to try the job
   bool may_pause = false;   // the consumer agrees to be paused if it keeps failing
 };
@@ -97,7 +92,7 @@ struct JobClaim {
 // Will not run these: uncharged.
 struct JobHandBack {
   std::vector<JobClaim> jobs;
-  bool started = false;  // Their handlers had started. Releases 0.1 and 0.2 do not send this.
+  bool started = false;  // Their handlers had started.
 };
 void encode(Bytes& out, const JobHandBack& back);
 bool decode(Reader& in, JobHandBack& back);

@@ -45,10 +45,6 @@ RunUpdates::RunUpdates(std::shared_ptr<const job::HeldJob> job, MonoTime began,
 }
 
 Result<void> RunUpdates::usable() const {
-  if (!job_->added)
-    return fail(Code::kInvalid,
-                "the job's store runs release 0.1, which accepts only a result from a "
-                "handler; upgrade that node");
   if (!call_loop_) return fail(Code::kClosed, "this attempt at job " + job_->id.hex() + " is over");
   return {};
 }
@@ -141,16 +137,8 @@ Result<JobId> RunUpdates::add_workflow(Workflow workflow) {
   if (!id) return id;
   Bytes item;
   return append_workflow(item, std::move(workflow), WorkflowOrigin::kAdded)
-      .and_then([&](std::size_t jobs) { return add_workflow_item(item, jobs); })
+      .and_then([&](std::size_t jobs) { return add_outputs(item, jobs); })
       .map([&] { return *id; });
-}
-
-Result<void> RunUpdates::add_workflow_item(BytesView item, std::size_t jobs) {
-  static_assert(Feature::kWorkflows == Feature::kLargeOutputs);
-  if (job_->takes_large_outputs) return add_outputs(item, jobs);
-  return fail(
-      Code::kUnreachable,
-      "the job's store runs a release before 0.4, which has no workflows; upgrade that node");
 }
 
 Result<EventId> RunUpdates::publish(const DurableEvent& event) {
@@ -169,19 +157,12 @@ Result<EventId> RunUpdates::publish(const DurableEvent& event) {
 Result<void> RunUpdates::add_outputs(BytesView items, std::size_t count) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
-  if (!job_->takes_stop_options && items_need_stored_stops(items)) {
-    return fail(Code::kUnreachable, std::string("the job's store runs an older release, which ") +
-                                        call::kNeedsStopOptions.lack + "; upgrade that node");
-  }
-  const bool is_old = !job_->takes_large_outputs;
-  const auto most_jobs = is_old ? limits::kOldOutputJobs : limits::kOutputJobs;
-  const auto most_bytes = is_old ? limits::kOldOutputBytes : limits::kOutputBytes;
-  if (output_jobs_ + count > most_jobs || outputs_.size() + items.size() > most_bytes) {
+  if (output_jobs_ + count > limits::kOutputJobs ||
+      outputs_.size() + items.size() > limits::kOutputBytes) {
     return fail(Code::kFull, Reason::kCommitTooLarge,
-                "a job can add at most " + std::to_string(most_jobs) + " jobs and events, and " +
-                    std::to_string(most_bytes >> 20) + " MiB in total" +
-                    (is_old ? ", because its store runs a release before 0.4" : "") +
-                    "; let one of the added jobs add the rest");
+                "a job can add at most " + std::to_string(limits::kOutputJobs) +
+                    " jobs and events, and " + std::to_string(limits::kOutputBytes >> 20) +
+                    " MiB in total; let one of the added jobs add the rest");
   }
   output_jobs_ += count;
   outputs_ += items;

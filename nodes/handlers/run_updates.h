@@ -35,8 +35,8 @@ class RunUpdates final {
   Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
   Result<JobId> add_workflow(Workflow workflow);
   Result<EventId> publish(const DurableEvent& event);
-  // `item` is an encoded workflow with this many jobs.
-  Result<void> add_workflow_item(BytesView item, std::size_t jobs);
+  // `items` are encoded, and hold this many jobs and events.
+  Result<void> add_outputs(BytesView items, std::size_t count);
 
   // For the loop. take_notes() also returns a serial number, and noted() confirms that number.
   std::pair<job::Notes, std::uint64_t> take_notes();
@@ -67,7 +67,6 @@ class RunUpdates final {
   Bytes outputs();  // Returns a copy of those jobs and events, and leaves the run open.
 
  private:
-  Result<void> add_outputs(BytesView items, std::size_t count);
   Result<void> usable() const HEADRACE_REQUIRES(mutex_);
   std::uint64_t changed() HEADRACE_REQUIRES(mutex_);
   void call_watchers() HEADRACE_REQUIRES(mutex_);

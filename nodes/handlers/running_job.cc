@@ -93,7 +93,7 @@ BytesView RunningJob::payload() const { return state_.job->payload; }
 unsigned RunningJob::attempt() const { return state_.job->attempt; }
 std::optional<bool> RunningJob::is_last_attempt() const { return state_.job->last_attempt; }
 unsigned RunningJob::deliveries() const { return state_.job->deliveries; }
-WallTime RunningJob::added() const { return state_.job->added.value_or(WallTime{}); }
+WallTime RunningJob::added() const { return state_.job->added; }
 std::string_view RunningJob::key() const { return state_.job->terms->key; }
 std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
 Headers RunningJob::headers() const { return decode_headers(state_.job->terms->headers); }
@@ -215,7 +215,7 @@ void RunningJobState::disown() {
 }
 
 JobEnd with_returned_workflow(RunningJobState& run, JobEnd end) {
-  const auto added = run.open_updates().add_workflow_item(end.outputs, end.returned_jobs);
+  const auto added = run.open_updates().add_outputs(end.outputs, end.returned_jobs);
   if (added) return end;
   if (added.error().code == Code::kFull) return JobOutcome::bad_result(added.error().message).end();
   return unintended_end(JobEnd::Kind::kFail, "its workflow cannot be stored: " + added.error().message);

@@ -72,7 +72,6 @@ std::shared_ptr<job::HeldJob> fake_held_job(JobSpec spec, const FakeHistory& his
   held->attempt = held->deliveries = history.attempt;
   held->last_attempt = history.attempt >= given.max_attempts;
   held->added = std::chrono::floor<Micros>(std::chrono::system_clock::now());
-  held->takes_large_outputs = held->takes_stop_options = true;
   job::Terms& terms = held->terms.edit();
   terms.key = given.extras->key;
   terms.headers = given.extras->headers;

@@ -86,7 +86,7 @@ Json Deliveries::apply(const Token& token, std::vector<Report>& reports) {
   constexpr Millis kWaitForCheckpoints{1000};
   const auto deadline = runtime::mono_now() + kWaitForCheckpoints;
   Json stop = Json::array(), unknown = Json::array(), unconfirmed = Json::array();
-  Json rare = Json::object();  // Keys that release 0.5 lacks, and that are left out when empty.
+  Json rare = Json::object();  // Keys that are left out when empty.
   for (Report& report : reports) {
     const auto delivery = claim(token, report);
     if (!delivery) {

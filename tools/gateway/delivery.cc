@@ -30,7 +30,7 @@ Result<std::string> job_line(const RunningJob& job, const std::string& delivery,
     auto unpacked = unpack_arguments(stored, payload);
     if (!unpacked) return fail(unpacked.error());
     arguments = std::move(*unpacked);
-    // A worker of release 0.5 may decode the payload itself. No such worker asks for plain keys.
+    // A worker may decode the packed payload itself, unless it asks for plain keys.
     if (keys == Keys::kPlain) {
       payload = {};
     } else {

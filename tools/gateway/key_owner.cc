@@ -7,8 +7,6 @@
 namespace headrace::gateway {
 namespace {
 
-using client::owner_of;
-
 std::vector<transport::Endpoint> nodes_with_any_owner(const ClientOptions& link) {
   auto nodes = client::endpoints_of(link);
   if (!nodes || nodes->size() == 1 || !link.owner.empty()) return {};
@@ -20,7 +18,7 @@ Result<Greeting> greet(const Client& client, call::Hello hello, Millis timeout) 
 }
 
 std::string name_of_owner(const Greeting& node) {
-  if (owner_of(node) == node.id) return node.name;
+  if (node.owner == node.id) return node.name;
   return node.owner_name.empty() ? node.owner.hex() : node.owner_name;
 }
 
@@ -50,13 +48,13 @@ ClientPtr KeyOwner::client_without_key() const {
   if (nodes_.empty()) return usual_;
   const std::lock_guard lock(mutex_);
   const bool is_reached = client_ && *reach_ == Reach::kReached;
-  return is_reached && usual_owner_ != owner_of(guide_) ? client_ : usual_;
+  return is_reached && usual_owner_ != guide_.owner ? client_ : usual_;
 }
 
 bool KeyOwner::should_search() const {
   if (known_client()) return false;
   const std::lock_guard lock(mutex_);
-  return !is_closed_ && usual_owner_ != owner_of(guide_);
+  return !is_closed_ && usual_owner_ != guide_.owner;
 }
 
 Result<ClientPtr> KeyOwner::find_client() {
@@ -82,12 +80,14 @@ Result<ClientPtr> KeyOwner::search() {
   lock.unlock();
   // A client stays at a node that answers, so only a new client finds a store that has returned.
   const auto kept = previous ? greet(*previous, {}, link_.timeout) : fail(Code::kClosed, "");
-  auto found =
-      kept && owner_of(*kept) == owner_of(guide) ? previous : connect_to_owner(owner_of(guide));
+  auto found = kept && kept->owner == guide.owner ? previous : connect_to_owner(guide.owner);
   if (!found) {
-    auto next = ask_who_takes_over(owner_of(guide));
-    if (next) found = connect_to_owner(owner_of(guide = *next));
-    if (!next && owner_of(guide).is_zero()) return fail(next.error());
+    auto next = ask_who_takes_over(guide.owner);
+    if (next) {
+      guide = *next;
+      found = connect_to_owner(guide.owner);
+    }
+    if (!next && guide.owner.is_zero()) return fail(next.error());
   }
   if (!found) {
     return keys_are_out_of_reach("no node leads to the store " + name_of_owner(guide) +
@@ -115,7 +115,7 @@ Result<Greeting> KeyOwner::ask_who_takes_over(const NodeId& previous) const {
       return greet(client, {.set = previous, .asks_for_stores = true}, link_.timeout);
     });
     if (!answer) continue;
-    if (owner_of(*answer).is_zero())
+    if (answer->owner.is_zero())
       return keys_are_out_of_reach("node " + answer->name + " has not found its store yet");
     const bool may_take_over = previous.is_zero() ? may_guess_owner(*answer) : answer->set_is_gone;
     if (node == nodes_.front() || may_take_over) return answer;
@@ -152,16 +152,16 @@ Result<ClientPtr> KeyOwner::connect_to_owner(const NodeId& owner) const {
   auto client = client::connect_on_demand(link, false);
   const auto greeting =
       client.and_then([&](const Client& one) { return greet(one, {}, link.timeout); });
-  if (!greeting || owner_of(*greeting) != owner) return not_found;
+  if (!greeting || greeting->owner != owner) return not_found;
   return background_.share(std::make_unique<Client>(std::move(*client)));
 }
 
 // The first node may be down by the time of the first request with a key.
 void KeyOwner::observe(const Greeting& greeting) {
-  if (nodes_.empty() || owner_of(greeting).is_zero()) return;
+  if (nodes_.empty() || greeting.owner.is_zero()) return;
   const bool is_first_node = client::connection_of(*usual_)->node() == nodes_.front();
   const std::lock_guard lock(mutex_);
-  usual_owner_ = owner_of(greeting);
+  usual_owner_ = greeting.owner;
   if (is_first_node && !reach_) guide_ = greeting;
 }
 
@@ -176,10 +176,10 @@ void KeyOwner::probe() {
         [lost = std::exchange(client_, {})] { client::connection_of(*lost)->close(); });
   }
   const auto client = client_;
-  const auto judge = [reach = reach_, owner = owner_of(guide_),
+  const auto judge = [reach = reach_, owner = guide_.owner,
                       is_set = guide_.owner_is_set](const Result<Answer>& answer) {
     if (answer) {
-      if (owner_of(std::get<Greeting>(*answer)) != owner) *reach = Reach::kLost;
+      if (std::get<Greeting>(*answer).owner != owner) *reach = Reach::kLost;
     } else if (!is_set) {  // The calls of a replica set wait for its failover.
       // A store that is only slow may still answer the open calls.
       *reach = answer.error().code == Code::kUnreachable ? Reach::kLost : Reach::kDoubtful;

@@ -51,8 +51,6 @@ void check_jobs_to_add(const py::list& jobs, bool is_client) {
 
 std::unique_ptr<runtime::RunUpdates> make_run_checks(py::handle kept) {
   auto job = std::make_shared<job::HeldJob>();
-  job->added.emplace();
-  job->takes_large_outputs = job->takes_stop_options = true;
   job->terms.edit().notes.kept = take(encode(to_params(kept)));
   return std::make_unique<runtime::RunUpdates>(std::move(job), MonoTime{}, [] {});
 }

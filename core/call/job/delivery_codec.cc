@@ -7,7 +7,7 @@ namespace headrace::wire {
 namespace {
 
 constexpr std::size_t kDeliveryFields = 6;
-constexpr std::size_t kMostDeliveryFields = 64;  // A later release may append fields.
+constexpr std::size_t kMostDeliveryFields = 64;  // Further fields of a stored row are skipped.
 
 }  // namespace
 

@@ -1,12 +1,12 @@
 #include "core/call/job/info_codec.h"
 
+#include "core/base/reason.h"
 #include "core/call/fields.h"
 #include "core/call/job/delivery_codec.h"
 #include "core/call/job/job_options.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
-#include "core/wire/released_errors.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -31,10 +31,9 @@ struct Row<JobParts> {
 
 namespace {
 
-constexpr std::size_t kFields = 18;
-constexpr std::size_t kFieldsAtFirst = 17;  // of release 0.1
+constexpr std::size_t kFields = 20;
 
-// Two optional fields follow: the job's immutable contents, and its extended state.
+// The last two fields: the job's immutable contents, and its extended state.
 template <typename Info>
 struct InfoContents {
   Info& of;
@@ -103,7 +102,7 @@ std::optional<WallTime> read_time(wire::Reader& in) {
 
 // `result` is the encoded result, if the job has one.
 void put(wire::Writer& out, const JobInfo& info, BytesView result) {
-  out.array(info.added_by ? kFields + 2 : kFields)
+  out.array(kFields)
       .id(info.id)
       .text(info.topic)
       .text(info.queue)
@@ -136,15 +135,13 @@ void put(wire::Writer& out, const JobInfo& info, BytesView result) {
     out.bin(info.traceback);
   }
   out.u64(info.number);
-  if (!info.added_by) return;
   out.raw(to_bytes(InfoContents<const JobInfo>{info}))
       .raw(to_bytes(InfoCourse<const JobInfo>{info}));
 }
 
 JobInfo read(wire::Reader& in) {
   JobInfo info;
-  auto fields = in.array(64);
-  if (fields < kFieldsAtFirst) in.fail();
+  if (in.array(kFields) != kFields) in.fail();
   info.id = in.id<JobId>();
   info.topic = in.text(limits::kTopicBytes);
   info.queue = in.text(limits::kNameBytes);
@@ -170,15 +167,11 @@ JobInfo read(wire::Reader& in) {
   for (std::size_t i = 0; i < errors && in.ok(); ++i)
     info.errors.emplace_back(in.bin(limits::kErrorBytes));
   if (!in.try_nil()) info.traceback = in.bin(wire::kTracebackBytes);
-  if (fields > kFieldsAtFirst) info.number = in.u64();
-  if (fields >= kFields + 2) {
-    InfoContents<JobInfo> contents{info};
-    InfoCourse<JobInfo> course{info};
-    Get::whole(in, contents);
-    Get::whole(in, course);
-    fields -= 2;
-  }
-  for (; fields > kFields && in.ok(); --fields) in.skip();
+  info.number = in.u64();
+  InfoContents<JobInfo> contents{info};
+  InfoCourse<JobInfo> course{info};
+  Get::whole(in, contents);
+  Get::whole(in, course);
   return info;
 }
 
@@ -196,8 +189,8 @@ Bytes encode_infos(const std::vector<JobInfo>& infos) {
 
 Error result_too_large(const JobId& job, std::size_t result_bytes) {
   return {Code::kFull,
-          wire::kLargeResultBegins + job.hex() + " is larger than " + std::to_string(result_bytes) +
-              " bytes, the limit of the caller's version of Headrace: upgrade the caller",
+          "the result of job " + job.hex() + " is larger than " + std::to_string(result_bytes) +
+              " bytes, the most that this call accepts",
           Reason::kResultTooLarge};
 }
 

@@ -80,13 +80,13 @@ void report_options(const JobExtras& extras, JobInfo& info);
 // An option that is not set is nil, or an empty list.
 Value reported_value(const JobOption& option, const JobInfo& info);
 
-// Messages and stored records have a position for each option of release 0.2. All later options
-// except `headers` share one field, which is a map from their names to their values.
+// The options that have no position of their own in messages and stored records. They share one
+// field, which is a map from their names to their values.
 std::span<const JobOption> job_options_sent_by_name();
 // The result is empty if none of `options` is set.
 Bytes encode_options(std::span<const JobOption> options, const JobExtras& extras);
 Bytes encode_options(std::span<const JobOption> options, const JobInfo& info);
-// Ignores unknown names and invalid values, which a newer release may have written.
+// Ignores unknown names and invalid values.
 void decode_options(BytesView encoded, JobExtras& extras);
 void decode_options(BytesView encoded, JobInfo& info);
 

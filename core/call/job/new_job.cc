@@ -7,10 +7,8 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/job/job_options.h"
-#include "core/call/job/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
-#include "core/wire/codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
@@ -20,7 +18,7 @@ namespace headrace {
 namespace {
 
 const char* fault_of(const JobExtras& of, Level level) {
-  if (level == Level::kMemory && of.needs_stored_stops())
+  if (level == Level::kMemory && of.has_stop_options())
     return "a job of level memory cannot have deadline or key_until; use the level disk or os";
   if (of.deadline && of.deadline_in != Millis{})
     return "give deadline as a time or as a duration, not both";
@@ -139,14 +137,6 @@ Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_be
   return check_given_job(job);
 }
 
-bool job_needs_stored_stops(BytesView encoded) {
-  wire::Reader in(encoded);
-  constexpr std::size_t kFieldsBeforeLevel = 5;
-  if (in.array(limits::kValueElements) <= kFieldsBeforeLevel) return false;
-  for (std::size_t field = 0; field < kFieldsBeforeLevel; ++field) in.skip();
-  return in.u64() / NewJob::kLevels == 2;
-}
-
 Level weakest_level(const std::vector<NewJob>& jobs) {
   Level level = Level::kDisk;
   for (const auto& job : jobs) level = std::max(level, job.level);
@@ -188,13 +178,6 @@ Result<void> check_filter(const JobFilter& filter) {
   return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) +
                                   " is too high: one call returns at most " +
                                   std::to_string(limits::kFindLimit) + " jobs");
-}
-
-bool is_beyond_release(const JobFilter& of) {
-  return !of.states.empty() ||
-         !(of.queue + of.where + of.key + of.tag + of.id_part + of.after).empty() || of.since ||
-         of.until || of.min_attempts > 0 || of.max_attempts != kUnlimited || of.everywhere ||
-         of.failed || of.retried || !of.worker.empty() || selects_adder(of, {});
 }
 
 }  // namespace headrace

@@ -42,8 +42,7 @@ struct JobExtras {
 
   bool operator==(const JobExtras&) const = default;
   bool has_deadline() const { return deadline || deadline_in != Millis{}; }
-  // Whether the job has an option that only a node with Feature::kStoredStops obeys.
-  bool needs_stored_stops() const { return has_deadline() || key_until != KeyUntil::kReturned; }
+  bool has_stop_options() const { return has_deadline() || key_until != KeyUntil::kReturned; }
   std::size_t bytes() const;  // The size in memory, which exceeds the size on the wire.
   template <typename Fields>
   void fields(Fields& f) {
@@ -86,7 +85,6 @@ struct NewJob {
   bool fixed_priority = false, fixed_attempts = false;
   Rare<WorkflowStep> step{};  // Not among fields(), so only the owner can set it.
 
-  bool needs_stored_stops() const { return extras && extras->needs_stored_stops(); }
   bool has_own_priority() const { return fixed_priority || priority != 4; }
   bool has_own_attempts() const { return fixed_attempts || max_attempts != 10; }
 
@@ -94,9 +92,10 @@ struct NewJob {
   void fields(Fields& f) {
     if (!id) id.emplace();
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
-    // Extras make the level invalid for release 0.1, which would ignore them and run the job early.
+    // Schedules and outbox rows store this form. Its number also says whether extras follow, and
+    // whether they have a stop option.
     unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
-    if (needs_stored_stops()) form += kLevels;  // Release 0.4 would ignore the newer options.
+    if (extras && extras->has_stop_options()) form += kLevels;
     f.number(max_attempts).number(form, 3 * kLevels - 1);
     level = static_cast<Level>(form % kLevels);
     f.bin(params, limits::kParamsBytes).payload(payload);
@@ -112,18 +111,12 @@ Result<void> check_new(const std::vector<NewJob>& jobs);
 Result<NewJob> to_new_job(JobSpec&& spec);
 // Lets the job start no earlier than after `delay` and at `not_before`. kInvalid: it could never run.
 Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_before);
-// NewJob::needs_stored_stops() of the job at the start of `encoded`, without decoding that job.
-bool job_needs_stored_stops(BytesView encoded);
 // The durability level that the answer to an add of these jobs can report.
 Level weakest_level(const std::vector<NewJob>& jobs);
 // kInvalid: an invalid topic, selector or name, or a limit above what one answer can hold.
 Result<void> check_filter(const JobFilter& filter);
 
 namespace call {
-
-inline constexpr Need kNeedsStopOptions{
-    Feature::kStoredStops, R"(does not support deadline, key_until or on_failure="stop")"};
-inline constexpr Need kNeedsUniqueAfter{Feature::kUniqueAfter, "does not support unique_after"};
 
 // Appends an optional priority to a list of fields, as the priority plus one, or 0 for none.
 void later_priority(auto& f, std::optional<std::uint8_t>& priority) {

@@ -11,11 +11,7 @@ inline constexpr const char* kPartsParam = "$parts";
 inline constexpr const char* kDigestParam = "#digest";
 inline constexpr const char* kOverflowParam = "#payload";
 
-// Whether a task's arguments are in the job's payload, where an older worker would not find them.
-inline bool has_arguments_in_payload(BytesView params) {
-  return params.ends_with("\246$parts\201\242as\247payload");
-}
-
+// Whether a task's arguments are in the job's payload.
 bool has_arguments_in_payload(const ParamSet& params);
 // Returns the parameters that such a job would have if they were small. kInvalid.
 Result<ParamSet> unpack_arguments(const ParamSet& params, BytesView payload);

@@ -50,8 +50,7 @@ struct Stored {
 struct Committed {
   std::vector<Stored> events{};
   std::vector<JobId> jobs{};  // For a deduplicated job, the ID of the job that holds the key.
-  // The ascending positions in `jobs` whose IDs were already known. An owner node that runs release
-  // 0.5 or older reports none.
+  // The ascending positions in `jobs` whose IDs were already known.
   std::vector<std::size_t> repeated_jobs{};
 };
 

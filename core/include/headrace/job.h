@@ -127,7 +127,7 @@ struct JobSpec {
   bool fixed_priority = false, fixed_attempts = false;
   // Ties the job to the request that caused it. At most 255 bytes (limits::kJobKeyBytes).
   std::string correlation_id{};
-  // Metadata for the handler, such as a trace context. Release 0.3 and older ignore it.
+  // Metadata for the handler, such as a trace context.
   Headers headers{};
   // At this time the job is stopped, together with its parts and the workflow that it has returned.
   std::optional<WallTime> deadline{};
@@ -200,8 +200,7 @@ struct JobInfo {
   std::vector<std::string> errors;  // The errors of the last 20 failed attempts, oldest first.
   // The handler's traceback for `error`, if any. Empty in lists, and once the job has succeeded.
   std::string traceback{};
-  // Increases with each job that the owner node adds. 0 if the owner runs an old release, which
-  // does not report the fields below either (see docs/upgrading.md).
+  // Increases with each job that the owner node adds.
   std::uint64_t number = 0;
   std::optional<NodeId> added_by{};  // The node whose program, handler or client added the job.
   bool by_client = false;            // A client of `added_by` added the job.
@@ -226,12 +225,10 @@ struct JobInfo {
   // Ties the job to the request that caused it. Empty if the option was not set.
   std::string correlation_id{};
   // The name of the node in `consumer`, as HOST/NAME for a worker that follows a daemon. The owner
-  // stores the name, so it outlasts the worker. Empty if the owner does not know the name. An owner
-  // of release 0.3 names only the worker of a job that has failed permanently.
+  // stores the name, so it outlasts the worker. Empty if the owner does not know the name.
   std::string worker{};
   // The last 20 deliveries, oldest first, and then the active or successful delivery. A worker that
-  // returns a prefetched job unstarted leaves no entry. Empty in lists, and at an owner of an older
-  // release.
+  // returns a prefetched job unstarted leaves no entry. Empty in lists.
   std::vector<JobDelivery> delivery_log{};
   std::uint64_t delivery_log_dropped = 0;  // The number of older deliveries that are not listed.
   // The name of the credential that added the job, as a node has verified it. Empty without a
@@ -292,8 +289,7 @@ struct JobFilter {
   std::string worker{};
   // Without `everywhere`, also search the other owner nodes, but only for jobs of cluster queues.
   bool cluster_queues = false;
-  // The job's JobInfo::credential and JobInfo::tenant. An owner node of an older release cannot
-  // select by these, and counts as offline.
+  // The job's JobInfo::credential and JobInfo::tenant.
   std::string credential{}, tenant{};
 };
 
@@ -305,7 +301,7 @@ struct OwnerInfo {
   // Its unfinished jobs, as last reported to other owners.
   std::optional<std::uint64_t> unfinished{};
   std::optional<Micros> oldest{};  // The age of the oldest of those jobs.
-  // Those jobs by queue, without empty queues. Releases 0.1 and 0.2 do not report this.
+  // Those jobs by queue, without empty queues.
   struct Backlog {
     std::string queue{};
     std::uint64_t jobs = 0;

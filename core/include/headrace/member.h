@@ -34,16 +34,15 @@ struct Member {
   // For a worker that follows a daemon, the name of that daemon. For any other node, its own name.
   // See docs/operations/hosts.md.
   std::string host = {};
-  // The member's release, for example "0.3.0". Releases 0.1 and 0.2 appear as "0.1" and "0.2".
+  // The member's release, for example "0.7.0".
   // Empty if the reporting node does not know the release.
   std::string version = {};
   bool has_store = false;  // The member has a data directory, so it can own jobs.
   bool draining = false;   // Its host takes no new jobs. Only a node with a store reports this.
-  // Grows with the features of the member's release. 0 if the reporting node does not know the
-  // level. A node of release 0.3 reports at most 3. See docs/internals/protocol.md.
+  // The version of the protocol, which is the same for all members of a cluster.
   std::uint64_t protocol_level = 0;
   // The public key of the member's credential, which `headrace revoke` takes. Empty without a
-  // credential, and if the member or the reporting node runs release 0.3 or older.
+  // credential.
   std::string key = {};
   bool revoked = false;  // The reporting node has the revocation of `key`.
   // The node is a leaf: it listens nowhere, so its endpoints are empty. Only the nodes with a data

@@ -39,11 +39,11 @@ struct JobFigures {
   Timing wait{}, run{};         // Per attempt: from due to start, and from start to end.
   // Jobs that succeeded in the last hour, since each owner node started. It is 0 for a topic.
   std::uint64_t succeeded_last_hour = 0;
-  // The two parts of `cancelled`. An owner node of release 0.2 reports neither part.
+  // The two parts of `cancelled`.
   std::uint64_t failed_jobs = 0;  // Permanent failures: GIVEN_UP, ERROR or EXPIRED.
   std::uint64_t stopped = 0;      // Jobs that finished as STOPPED or DROPPED.
   // Jobs that failed permanently, are retained and have not been retried (JobFilter::failed).
-  // This count survives a restart. It is 0 for a topic, and at an owner node of release 0.2.
+  // This count survives a restart. It is 0 for a topic.
   std::uint64_t unhandled = 0;
 
   void merge(const JobFigures& other);
@@ -78,7 +78,7 @@ struct QueueConsumer {
   // row while other consumers succeeded. See ConsumerOptions::pause_when_failing.
   std::optional<WallTime> paused_until{};
   // Why the consumer gets no jobs of this queue: "drained", "suspended", "nodes", "queues", "limit"
-  // or "isolation". Empty if it gets jobs, and at an owner node of release 0.5 or earlier.
+  // or "isolation". Empty if it gets jobs.
   std::string reason{};
   std::string why{};  // The same reason as a clause, for people.
 

@@ -25,7 +25,7 @@ JobIntake::Watch& JobIntake::watch(const Now& now, RunId run) {
 // Sends reports until the run ends. The answers say whether the job still belongs to this node.
 void JobIntake::keep_reporting(RunId run) {
   const Running& running = running_.at(run);
-  if (running.refused || !running.job->added) return;
+  if (running.refused) return;
   Watch& watched = watched_[run];
   watched.reports = true;
   next_watch_ = watched.report_at = MonoTime{};
@@ -43,7 +43,7 @@ void JobIntake::set_awaited(RunId run, const JobId& awaited) {
 
 void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
   const auto at = running_.find(run);
-  if (at == running_.end() || at->second.refused || !at->second.job->added) return;
+  if (at == running_.end() || at->second.refused) return;
   const bool known = watched_.contains(run);
   const auto next = next_watch_;
   Watch& watched = watch(turn, run);
@@ -186,7 +186,7 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
   report.awaited = watched.awaited;
   report.asks_start = watched.asking && watched.begin_at == kNever;
   report.will_be_killed = overrun_.has_value();
-  report.takes_grants = job.terms->fenced;
+  report.is_fenced = job.terms->fenced;
   if (overrun_ && running.late)
     report.exceeded_limit = static_cast<std::uint64_t>(job.terms->time_limit.count());
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));

@@ -126,13 +126,10 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->deliveries = item.deliveries;
   job->params = item.params;
   job->payload = std::move(payload);
-  job->result_bytes = item.result_bytes;
   job->added = item.added;
   job->arrived = turn.mono;
   job->priority = item.priority;
-  if (supports(item.level, Feature::kLastAttempts)) job->last_attempt = item.last_attempt;
-  job->takes_large_outputs = supports(item.level, Feature::kLargeOutputs);
-  job->takes_stop_options = supports(item.level, Feature::kStoredStops);
+  job->last_attempt = item.last_attempt;
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
   job->terms = std::move(terms);
@@ -157,16 +154,13 @@ void JobIntake::on_mark(Turn&, const NodeId& from, Incarnation life, const wire:
 void JobIntake::on_announce(Turn&, const NodeId& from, Incarnation life, const wire::WindowId& window,
                             const wire::Announce& announce) {
   hear(from, life);
-  // An owner before release 0.5 also offers the jobs that this node would never start.
-  if (!queue_limits_.empty() && queue_limits_.of(window.queue.substr(0, window.queue.find('@'))) == 0)
-    return;
   const auto at = consumers_.find(window.consumer);
   if (at != consumers_.end()) at->second.window.on_announce({from, window.queue}, life, announce);
 }
 
 // The owner took these jobs back while this node was unreachable. What has not started must not start. The owner may
-// have left a running job to this node: the answer to the run's report tells. Release 0.1 takes no reports.
-void JobIntake::on_over(Turn& turn, const NodeId& from, Incarnation life,
+// have left a running job to this node: the answer to the run's report tells.
+void JobIntake::on_over(Turn&, const NodeId& from, Incarnation life,
                         const wire::WindowId& window, const wire::WindowOver& over) {
   hear(from, life);
   const auto at = consumers_.find(window.consumer);
@@ -184,7 +178,7 @@ void JobIntake::on_over(Turn& turn, const NodeId& from, Incarnation life,
   });
   for (const auto run : runs) {
     const HeldJob& job = *running_.at(run).job;
-    if (consumer.window.on_over(sender, job.item)) job.added ? keep_reporting(run) : refuse(turn, run);
+    if (consumer.window.on_over(sender, job.item)) keep_reporting(run);
   }
 }
 
@@ -257,7 +251,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   }
   WindowReceiver& window = consumer->second.window;
   // A hand-back that nobody asked the handler for is a completion: the owner may have to delay the job.
-  const bool may_pause = running.job->priority && (end.retry_after || !(running.stopping || consumer->second.stopped));
+  const bool may_pause = end.retry_after || !(running.stopping || consumer->second.stopped);
   const bool goes_back = end.kind == JobEnd::Kind::kHandBack && !may_pause;
   // On the window's list stays only what an answer will take off.
   if (running.refused ? !owners_.is_pending(running.job->token) : goes_back) {
@@ -272,19 +266,16 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
 }
 
 void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took) {
-  if (end.kind == JobEnd::Kind::kGiveUp && !running.job->added) end.kind = JobEnd::Kind::kCancel;
   end.error.resize(std::min(end.error.size(), limits::kErrorBytes));
   end.traceback.resize(std::min(end.traceback.size(), wire::kTracebackBytes));
   if (end.retry_after) end.retry_after = std::clamp(*end.retry_after, Millis{0}, kLongestDuration);
-  const auto most = std::clamp<std::uint64_t>(running.job->result_bytes, limits::kResultInRow, limits::kResultBytes);
-  if (end.result.size() > most) {
+  if (end.result.size() > limits::kResultBytes) {
     end = JobEnd{JobEnd::Kind::kCancel, {}, "its result has " + std::to_string(end.result.size()) +
-                 " bytes; the limit is " + std::to_string(most) +
-                 (most < limits::kResultBytes ? " because its owner runs an older Headrace" : ""), {}};
+                 " bytes; the limit is " + std::to_string(limits::kResultBytes), {}};
     end.unintended = true;
   }
   // If the owner refuses the outputs, the attempt fails after its handler has succeeded.
-  const bool may_fail_later = !end.outputs.empty() && running.job->last_attempt.value_or(false);
+  const bool may_fail_later = !end.outputs.empty() && running.job->last_attempt;
   if (end.unintended || end.try_elsewhere || may_fail_later) notify(Notice::kFailed, *running.job);
   end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,

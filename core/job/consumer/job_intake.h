@@ -54,16 +54,13 @@ struct HeldJob {
   unsigned deliveries = 1;
   Bytes params;
   Bytes payload;
-  std::uint64_t result_bytes = 0;  // the largest result that its owner takes
-  std::optional<WallTime> added{};  // none: its owner is of release 0.1
+  WallTime added{};
   MonoTime arrived{};
   Rare<Terms> terms{};
-  std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
-  bool takes_large_outputs = false;        // its owner does
-  bool takes_stop_options = false;         // The owner has Feature::kStoredStops.
-  std::optional<bool> last_attempt{};      // none: its owner is of release 0.3 or older
-  bool displaces_others = false;           // see Prefetch
-  MonoTime begin_by = kNever;              // No slot begins the job later. See intake_clocks.cc.
+  std::uint8_t priority = 0;
+  bool last_attempt = false;
+  bool displaces_others = false;  // see Prefetch
+  MonoTime begin_by = kNever;     // No slot begins the job later. See intake_clocks.cc.
 
   MonoTime expires() const { return terms->start_within != Millis{} ? arrived + terms->start_within : kNever; }
   bool expired(MonoTime now) const { return expires() <= now; }
@@ -131,12 +128,6 @@ class JobIntake final {
   // True once nothing runs and every completion is answered.
   bool idle() const { return running_.empty() && owners_.pending() == 0; }
   const OwnerExchange& owners() const { return owners_; }
-  // Whether a consumer that takes jobs has several topics or patterns.
-  bool has_topic_list() const {
-    return std::ranges::any_of(consumers_, [](const auto& one) {
-      return !one.second.stopped && one.second.config.topics.patterns().size() > 1;
-    });
-  }
   std::size_t running() const { return running_.size(); }
   // Set only on a supervised node, which then starts no further job.
   const std::optional<Overrun>& overrun() const { return overrun_; }

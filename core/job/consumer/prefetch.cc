@@ -35,8 +35,7 @@ void Prefetch::on_arrival(HeldJob& job, bool first, bool backlog) {
     urgent_.clear();
     contested_ = false;
   }
-  if (!job.priority) return;
-  const auto priority = *job.priority;
+  const auto priority = job.priority;
   lowest_ = std::min(lowest_, priority);
   if (priority == lowest_ && backlogs_.empty()) return;
   job.displaces_others = is_news(job.from, priority);
@@ -81,18 +80,17 @@ std::unordered_set<const HeldJob*> Prefetch::displaced(MonoTime now, Nanos pace,
   const auto staying = static_cast<std::size_t>(kRefillTime / pace);
   for (auto index = waiting.size(); index-- > staying;) {
     const HeldJob& job = *waiting[index];
-    if (!job.priority) continue;
     auto& own = behind[job.from];
-    if (*job.priority < own) {
+    if (job.priority < own) {
       jobs.insert(&job);
-    } else if (*job.priority < behind_all && owes_a_start) {
+    } else if (job.priority < behind_all && owes_a_start) {
       contested_ = true;
-    } else if (*job.priority < behind_all) {
+    } else if (job.priority < behind_all) {
       jobs.insert(&job);
       owed_below_ = behind_all;
     }
-    own = std::max(own, *job.priority);
-    if (job.displaces_others) behind_all = std::max(behind_all, *job.priority);
+    own = std::max(own, job.priority);
+    if (job.displaces_others) behind_all = std::max(behind_all, job.priority);
   }
   if (!contested_) urgent_.clear();
   review_at_ =

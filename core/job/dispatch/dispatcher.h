@@ -25,7 +25,6 @@
 #include "core/job/dispatch/worker_health.h"
 #include "core/job/queues/queues.h"
 #include "core/turn/turn.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace::job {
 
@@ -61,10 +60,6 @@ struct Window {
   WindowSender sender;
   Queue* queue = nullptr;
   unsigned slots = 1;
-  bool takes_orders = false;  // The consumer understands messages.h. Release 0.1 does not.
-  // The consumer accepts Order::stalled, and items that state the owner's protocol level.
-  bool takes_level = false;
-  ProtocolLevel level = kUnknownLevel;
   bool can_kill = false, is_remote = false;  // See ConsumerAdvert.
   std::string label{}, host{};               // Both are empty unless the consumer has a label.
   bool is_reserved = false;
@@ -89,7 +84,7 @@ struct Window {
   Timing runs{};
   Nanos mean_run{};  // A moving average of the run time.
   MonoTime last_outcome = MonoTime::min();
-  // `sent` of the latest report, and when that report arrived. 0 if the consumer takes no grants.
+  // `sent` of the latest report of a fenced run, or 0, and when that report arrived.
   std::uint64_t report_sent = 0;
   MonoTime report_heard{};
   WorkerHealth health{};

@@ -27,7 +27,7 @@ bool is_idle(const Window& window, MonoTime now) {
 
 bool may_have_waiting(const Window& window, MonoTime now) {
   const auto flights = window.sender.flights();
-  return window.open() && window.takes_orders && window.recall_at <= now &&
+  return window.open() && window.recall_at <= now &&
          (flights > window.slots || (flights > 0 && window.left + kMayWaitAfter <= now));
 }
 
@@ -46,7 +46,7 @@ void Dispatcher::recall_all(Turn& turn, Window& from) {
 }
 
 void Dispatcher::recall_again(Turn& turn, Window& from) {
-  if (!from.takes_orders || from.sender.flights() == 0) {
+  if (from.sender.flights() == 0) {
     from.repeats = 0;
   } else if (from.repeats-- % kRepeatEvery == 0) {
     send_recall(turn, from, {.most = from.outdated});
@@ -70,7 +70,7 @@ void Dispatcher::notice_urgent(const ReadySet& ready_set) {
 }
 
 void Dispatcher::tell_urgent(Turn& turn, Window& window) {
-  if (!window.open() || !window.takes_orders) return;
+  if (!window.open()) return;
   const auto priority = next_priority(*window.ready_set);
   int& seen = takers_.at(window.ready_set->number).priority;
   seen = std::min(seen, priority);

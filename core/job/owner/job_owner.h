@@ -128,7 +128,7 @@ class JobOwner final {
   FactApplier applier_{storage_, queues_, fetcher_, waiting_, finisher_, changer_};
   ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};
   JobAmender amender_{storage_, queues_, dispatcher_, fetcher_, waiting_};
-  PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, finisher_, sender_};
+  PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, finisher_, sender_};
   HealthMonitor health_{storage_, queues_, dispatcher_, nodes_, requeuer_};
   RunReports reports_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, notifier_};
   Completions completions_{storage_, queues_, dispatcher_, active_, requeuer_, outcomes_, health_, reports_};

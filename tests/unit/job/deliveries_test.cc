@@ -12,8 +12,7 @@ TestConsumer& named_worker(OwnerWorld& w, std::uint64_t node, const std::string&
   auto& consumer = *w.consumers.emplace_back(
       std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{1, 0}));
   w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
-                                     {{consumer.number, "*", 1}},
-                                     {.name = name, .cores = 1, .level = kProtocolLevel});
+                                     {{consumer.number, "*", 1}}, {.name = name, .cores = 1});
   w.settle();
   return consumer;
 }

@@ -62,7 +62,6 @@ class IntakeWorld {
     item.token = {life, last};
     item.job_number = last;
     item.topic = "work";
-    item.result_bytes = result_bytes;
     intake.on_item(now, owner, life, item, "payload");
   }
 
@@ -102,6 +101,8 @@ class IntakeWorld {
       std::vector<std::uint64_t> numbers;
       for (const auto& claim : message.jobs) numbers.push_back(claim.job_number);
       claims.push_back(numbers);
+    } else if (kind == Report::kKind) {
+      ++reports;
     } else {
       FAIL("unexpected kind");
     }
@@ -161,7 +162,7 @@ class IntakeWorld {
   std::vector<std::unique_ptr<Bytes>> done_bytes;
   std::vector<Done> dones;
   wire::BlobAssembler blobs{1, limits::kResultBytes};  // one after the other
-  std::uint64_t result_bytes = limits::kResultInRow;   // that the owner says it takes
+  std::size_t reports = 0;
   std::size_t states = 0;
   bool deaf = false;  // the owner neither hears nor says anything
 
@@ -327,27 +328,20 @@ TEST_CASE("Completions that wait for an owner that does not answer are bounded")
   CHECK(ended <= 4);  // twice the mark
 }
 
-TEST_CASE(
-    "A large result travels on the data lane, one that its owner does not take is an error") {
+TEST_CASE("A large result travels on the data lane") {
   IntakeWorld w;
-  w.dispatch(3);
+  w.dispatch(2);
   JobEnd end;
   w.end(0, end);
   CHECK(w.dones.back().lane == wire::Lane::kControl);
-  end.result = Bytes(limits::kResultInRow, 'r');  // what owners of the first release take
+  end.result = Bytes(limits::kResultInRow, 'r');
   w.end(1, end);
   CHECK(w.dones.back().lane == wire::Lane::kData);
   CHECK(w.dones.back().end == static_cast<std::uint8_t>(JobEnd::Kind::kOk));
-  end.result += 'r';
-  w.end(2, end);
-  CHECK(w.dones.back().end == static_cast<std::uint8_t>(JobEnd::Kind::kCancel));
-  CHECK(w.dones.back().error.find("1048577") != std::string::npos);
-  CHECK(w.dones.back().error.find("the limit is 1048576") != std::string::npos);
 }
 
 TEST_CASE("A larger result crosses in pieces, again until its owner has it") {
   IntakeWorld w;
-  w.result_bytes = limits::kResultBytes;
   w.dispatch(2);
   JobEnd end;
   end.result = Bytes(limits::kResultBytes, 'r');
@@ -370,7 +364,6 @@ TEST_CASE("A larger result crosses in pieces, again until its owner has it") {
 
 TEST_CASE("Large results go to an owner one after the other, and small ones beside them") {
   IntakeWorld w(4, Marks{4, 2});
-  w.result_bytes = limits::kResultBytes;
   w.dispatch(4);
   JobEnd end;
   end.result = Bytes(limits::kResultInRow + 1, 'r');
@@ -393,7 +386,6 @@ TEST_CASE("Large results go to an owner one after the other, and small ones besi
 
 TEST_CASE("An owner that starts anew gets a large result at once") {
   IntakeWorld w;
-  w.result_bytes = limits::kResultBytes;
   w.dispatch(1);
   JobEnd end;
   end.result = Bytes(limits::kResultBytes, 'r');
@@ -455,6 +447,10 @@ TEST_CASE("What the owner took back while it was away is not started, and stoppe
   CHECK(w.log().stopping.empty());  // of another life of this node
   over.receiver = w.sender.session().receiver;
   w.intake.on_over(w.now, w.owner, w.life, {w.number, "default"}, over);
+  w.advance(200ms);
+  CHECK(w.reports > 0);
+  CHECK(w.log().stopping.empty());  // the owner may have left the run to this node
+  w.intake.on_order(w.now, w.owner, w.life, {1, {w.life, 1}, Order::Say::kOver});
   CHECK(w.log().stopping.size() == 1);
   CHECK(w.intake.occupancy(w.number) == 1);
   w.intake.on_over(w.now, w.owner, w.life, {w.number, "default"}, over);  // again: nothing more

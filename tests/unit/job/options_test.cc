@@ -183,14 +183,18 @@ TEST_CASE("Every stored job option survives its encoding") {
   CHECK((*again == all));
 }
 
-TEST_CASE("An encoded job shows whether it has an option that release 0.4 lacks") {
+TEST_CASE("The stored form of a job marks its stop options") {
   const auto is_marked = [](JobSpec spec) {
     spec.topic = "a";
     const auto job = to_new_job(std::move(spec)).value();
     NewJob read;
     REQUIRE(call::from_bytes(call::to_bytes(job), read));
     CHECK((*read.extras == *job.extras));
-    return job_needs_stored_stops(call::to_bytes(job));
+    const Bytes bytes = call::to_bytes(job);
+    wire::Reader in(bytes);
+    in.array(64);
+    for (int field = 0; field < 5; ++field) in.skip();  // The fields before the level.
+    return in.u64() / NewJob::kLevels == 2;
   };
   CHECK(is_marked({.deadline = kYear2096}));
   CHECK(is_marked({.payload = "p", .tags = {"t"}, .deadline_in = Millis{1}}));

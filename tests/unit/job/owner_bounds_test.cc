@@ -126,8 +126,8 @@ TEST_CASE("A find goes page by page, and stops where its answer would be too lar
   if (newest) std::ranges::reverse(ids);
   int reads = 0;
   w.read_fails = [&] { return ++reads == 0; };
-  CHECK(std::ranges::equal(w.find({.limit = 10'000, .newest = newest}).value(), ids, {},
-                           &JobInfo::id));
+  const auto all = w.find({.limit = 10'000, .newest = newest}, SIZE_MAX, JobQuery::Detail::kBrief);
+  CHECK(std::ranges::equal(all.value(), ids, {}, &JobInfo::id));
   CHECK((reads >= 5 && reads <= 15));  // A page has about 1,000 listed jobs.
   auto& consumer = w.consumer(2, "work");
   w.add_many(std::vector(10, spec()));

@@ -53,7 +53,6 @@ TEST_CASE("A large result lies apart, in no list, and goes with its job") {
   OwnerWorld w(retention);
   auto& consumer = w.consumer(2);
   const auto id = w.add(spec());
-  CHECK(consumer.job().item.result_bytes == limits::kResultBytes);
   const Value value(Blob{Bytes(limits::kResultInRow, 'r')});
   const auto result = encode(value, limits::kResultBytes).value();
   w.finish(consumer, 0, JobEnd::Kind::kOk, "", {}, result);
@@ -281,12 +280,11 @@ TEST_CASE("Of many errors the newest are kept") {
   CHECK(info.errors.back() == "25");
 }
 
-TEST_CASE(
-    "Failed runs have their own limit: more than kDeliveries of them do not end a job early") {
+TEST_CASE("Failed runs have their own limit: many of them do not end a job early") {
   OwnerWorld w;
   auto& consumer = w.consumer(2);
   auto job = spec();
-  job.max_attempts = limits::kDeliveries + 10;
+  job.max_attempts = 30;
   const auto id = w.add(job);
   for (unsigned i = 1; i < job.max_attempts; ++i) {
     REQUIRE(consumer.held.size() == 1);

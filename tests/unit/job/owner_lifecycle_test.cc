@@ -156,8 +156,8 @@ TEST_CASE("JobChanger drops each excess job once, although its read takes severa
 
 TEST_CASE("PlaceLender starts only the awaited job beyond the concurrency of its queue") {
   LifecycleParts p(ParamSet{{"concurrency", 1}});
-  PlaceLender lender(p.storage, p.queues, p.dispatcher, p.active, p.fetcher, p.waiting, p.nodes,
-                     p.finisher, p.sender);
+  PlaceLender lender(p.storage, p.queues, p.dispatcher, p.active, p.fetcher, p.waiting, p.finisher,
+                     p.sender);
   p.connect(2, 4);
   const JobPtr parent = p.run(), other = p.store_job(), child = p.store_job();
   p.active.follow_wait(parent->number, child->id);

@@ -37,7 +37,7 @@ JobPtr TableParts::store_job(Level level) {
 }
 
 Window& TableParts::connect(std::uint64_t node, unsigned credit) {
-  const NodeFacts facts{.name = "w" + std::to_string(node), .level = kProtocolLevel};
+  const NodeFacts facts{.name = "w" + std::to_string(node)};
   nodes.set(turn, node_id(node), {1000, {{1, "*", 1}}, facts});
   queues.advance(turn.mono, storage.next_number());
   Window& window = *nodes.find_window(node_id(node), {1, "default"});

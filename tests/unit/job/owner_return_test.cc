@@ -1,7 +1,6 @@
 // How a dispatch ends without an outcome: handed back, taken back, claimed or not.
 #include <set>
 
-#include "headrace/limits/jobs.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {
@@ -135,7 +134,12 @@ TEST_CASE("A consumer that falls silent loses its jobs when the lease is over, n
   CHECK(w.state(id) == JobState::kQueued);  // nothing more for who says nothing
   consumer.deaf = false;
   consumer.window.on_dead(w.self);  // it has given up too: the owner asks, however long it takes
+  const auto lapsed = claim_of(consumer.job());
   consumer.held.clear();
+  w.advance(2s);
+  REQUIRE_FALSE(consumer.orders.empty());  // the owner asks whether the run goes on
+  CHECK(consumer.orders.back().doubts);
+  hand_back(w, consumer, {lapsed});
   w.advance(2s);
   CHECK(w.state(id) == JobState::kActive);
   CHECK(consumer.history.size() == 2);
@@ -167,29 +171,6 @@ TEST_CASE("No lease runs out for the time in which the owner itself stood still"
   CHECK(w.state(id) == JobState::kActive);
   w.advance(4s);
   CHECK(w.state(id) == JobState::kQueued);
-}
-
-TEST_CASE("A job is given up after kDeliveries dispatches of which nobody said how they ended") {
-  OwnerWorld w;
-  auto& consumer = w.consumer(2, "*", {1, 0});
-  const auto id = w.add(spec());
-  for (unsigned i = 1; i <= limits::kDeliveries; ++i) {
-    INFO(i);
-    REQUIRE(w.state(id) == JobState::kActive);
-    REQUIRE(w.info(id)->deliveries == i);
-    w.owner->on_dead(w.now, consumer.node);
-    w.settle();
-    consumer.window.on_dead(w.self);
-    consumer.held.clear();
-    w.owner->consumers().on_alive(w.now, consumer.node);
-    w.settle();
-    w.advance(1s);
-  }
-  const auto info = *w.info(id);
-  CHECK(info.state == JobState::kGivenUp);
-  CHECK(info.error.find("20 times") != std::string::npos);
-  CHECK(w.stored(JobState::kActive) == 0);
-  CHECK(w.stored(JobState::kQueued) == 0);
 }
 
 // --- The owner's own restart.
@@ -269,6 +250,8 @@ TEST_CASE("A report that brings the deadline of a detached job forward moves the
   keyed.extras.edit().key = "a";
   const auto id = w.add(keyed);
   const auto running = claim_of(consumer.job());
+  w.owner->reports().on_report(w.now, consumer.node, {running.job_number, running.token, 1});
+  w.settle();  // The run may begin.
   consumer.deaf = true;
   w.owner->on_dead(w.now, consumer.node);  // The deadline is 1.1 leases away.
   w.advance(1s);

@@ -186,7 +186,7 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     REQUIRE(decode(in, ack));
     ++consumer.claims_answered;
     for (const auto& claim : ack.refused) consumer.claims_refused.push_back(claim);
-  } else if (kind != wire::Kind::kJobOrder && kind != wire::Kind::kJobRecall) {  // which it does not know, as release 0.1
+  } else if (kind != wire::Kind::kJobRecall) {  // which it ignores
     REQUIRE(kind == wire::Kind::kBlob);
     wire::BlobPiece piece;
     REQUIRE(decode(in, piece));
@@ -251,6 +251,7 @@ wire::JobDone OwnerWorld::finish(TestConsumer& consumer, std::size_t i, JobEnd::
   done.error = texts.emplace_back(error);
   done.retry_after = retry_after;
   done.result = result;
+  if (kind != JobEnd::Kind::kOk) done.took = Slowdown::kQuick;  // so that no worker is slowed
   this->done(consumer, done);
   consumer.window.on_acknowledged(from, life, arrived.item.head.id());
   settle();
@@ -271,9 +272,10 @@ std::optional<JobInfo> OwnerWorld::info(const JobId& id) {
   return {};
 }
 
-Result<std::vector<JobInfo>> OwnerWorld::find(const JobFilter& filter, std::size_t most_bytes) {
+Result<std::vector<JobInfo>> OwnerWorld::find(const JobFilter& filter, std::size_t most_bytes,
+                                              JobQuery::Detail detail) {
   Result<std::vector<JobInfo>> found = fail(Code::kTimeout, "no answer");
-  const auto made = Filter::make(filter, {});
+  const auto made = Filter::make(filter, {detail});
   if (!made) return fail(made.error());
   owner->queries().find(now, {*made, most_bytes, [] { return true; },
                     [&](Turn&, const auto& rows) { found = rows.map([](const FoundJobs& all) { return all.jobs; }); }});

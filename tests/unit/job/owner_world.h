@@ -89,7 +89,8 @@ class OwnerWorld {
 
   std::optional<JobInfo> info(const JobId& id);
   JobState state(const JobId& id);
-  Result<std::vector<JobInfo>> find(const JobFilter& filter, std::size_t most_bytes = SIZE_MAX);
+  Result<std::vector<JobInfo>> find(const JobFilter& filter, std::size_t most_bytes = SIZE_MAX,
+                                    JobQuery::Detail detail = JobQuery::Detail::kAll);
   std::size_t stored(std::optional<JobState> state = {});  // jobs, by the rows alone
   bool has(BytesView key);
   std::size_t rows(keys::Space space);

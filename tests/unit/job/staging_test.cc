@@ -218,7 +218,6 @@ TEST_CASE("the stop of an earlier workflow with the same ID spares a staged work
   w.begin(1, 1, read_items(items, 1)->jobs);
   w.turns(8);
   FactTable& facts = w.owner->workflows().facts();
-  facts.conditions.stores_facts = true;
   facts.request_stop(w.now, {.key = {root, FactKind::kStopped}});
   w.finish_all();
   w.reopen();
@@ -239,11 +238,7 @@ TEST_CASE("the root of a staged workflow runs after all its parts") {
   w.begin(1, 1, read_items(items, 1)->jobs);
   w.finish_all();
   if (GENERATE(false, true)) w.reopen();
-  TestConsumer& worker = *w.consumers.emplace_back(
-      std::make_unique<TestConsumer>(node_id(2), 1000, 1, Marks{400, 399}));
-  // A parent needs a worker that knows workflows.
-  w.owner->consumers().set_consumers(w.now, worker.node, worker.life, {{worker.number, "*", 1}},
-                                     {"worker", {}, 1, kProtocolLevel});
+  TestConsumer& worker = w.consumer(2, "*", {400, 399});
   w.advance(std::chrono::seconds{1});
   for (; !worker.held.empty(); w.advance(std::chrono::seconds{1})) {
     while (!worker.held.empty()) w.finish(worker);

@@ -122,12 +122,11 @@ class SupervisedIntake {
   TurnLog log_;
 };
 
-TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node, bool can_kill = true) {
+TestConsumer& killing_consumer(OwnerWorld& w, std::uint64_t node, bool can_kill = true) {
   auto& consumer = *w.consumers.emplace_back(
       std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{4, 1}));
   w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
-                                     {{consumer.number, "*", 1, can_kill}},
-                                     {.level = kProtocolLevel});
+                                     {{consumer.number, "*", 1, can_kill}});
   w.settle();
   return consumer;
 }
@@ -271,7 +270,7 @@ TEST_CASE("An ordered kill waits only briefly for a silent owner") {
 
 TEST_CASE("The owner keeps the earliest time of a kill, also through a restart") {
   OwnerWorld w;
-  consumer_of_this_release(w, 2);
+  killing_consumer(w, 2);
   const auto id = w.add(spec());
   const auto due = w.now.wall + 60s;
   CHECK(stop_with_kill(w, id, UINT64_MAX).count == 1);
@@ -287,7 +286,7 @@ TEST_CASE("The owner keeps the earliest time of a kill, also through a restart")
 
 TEST_CASE("A job whose kill was ordered ends as STOPPED with its process") {
   OwnerWorld w;
-  auto& consumer = consumer_of_this_release(w, 2);
+  auto& consumer = killing_consumer(w, 2);
   const auto id = w.add(spec());
   stop_with_kill(w, id, 0);
   kill_consumer(w, consumer, 0);
@@ -299,7 +298,7 @@ TEST_CASE("A job whose kill was ordered ends as STOPPED with its process") {
 
 TEST_CASE("A worker that has missed a kill gets the order when it reports or claims the run") {
   OwnerWorld w;
-  auto& consumer = consumer_of_this_release(w, 2);
+  auto& consumer = killing_consumer(w, 2);
   const auto id = w.add(spec());
   const wire::JobClaim run{consumer.job().item.job_number, consumer.job().item.token};
   consumer.deaf = true;
@@ -329,7 +328,7 @@ TEST_CASE("A worker that has missed a kill gets the order when it reports or cla
 
 TEST_CASE("The kill of a workflow reaches a part whose worker was lost before the stop") {
   OwnerWorld w;
-  auto& consumer = consumer_of_this_release(w, 2);
+  auto& consumer = killing_consumer(w, 2);
   Bytes items;
   const Workflow workflow{{.topic = "root"}, {{{.topic = "part"}}}};
   REQUIRE(append_workflow(items, workflow, WorkflowOrigin::kAdded));
@@ -348,7 +347,7 @@ TEST_CASE("The kill of a workflow reaches a part whose worker was lost before th
 
 TEST_CASE("A lost worker gets the kill of a job with an ordering key") {
   OwnerWorld w;
-  auto& consumer = consumer_of_this_release(w, 2);
+  auto& consumer = killing_consumer(w, 2);
   NewJob ordered = spec();
   ordered.extras.edit().key = "account";
   const auto id = w.add(ordered);
@@ -370,7 +369,7 @@ TEST_CASE("A lost worker gets the kill of a job with an ordering key") {
 TEST_CASE("The owner refuses a kill that the worker is not known to carry out") {
   OwnerWorld w;
   const bool is_offline = GENERATE(false, true);
-  auto& consumer = consumer_of_this_release(w, 2, is_offline);
+  auto& consumer = killing_consumer(w, 2, is_offline);
   auto job = spec();
   job.extras.edit().key = "k";  // The job stays ACTIVE when its worker is lost.
   const auto id = w.add(job);
@@ -403,7 +402,7 @@ TEST_CASE("A job that is killed beside late jobs again and again is isolated and
   // Three free kills unless it waits, two lost workers, and three crashes on probation.
   const std::uint64_t kills = waits ? 5 : 8;
   for (std::uint64_t kill = 0; kill < kills; ++kill) {
-    auto& consumer = consumer_of_this_release(w, 2 + kill);
+    auto& consumer = killing_consumer(w, 2 + kill);
     REQUIRE(w.state(id) == JobState::kActive);
     kill_consumer(w, consumer, 0, awaited);
   }

@@ -29,7 +29,9 @@ struct Adders {
   void check_stored_in_order() {
     REQUIRE(w.until([&] { return bare.answers.size() == submitted; }));
     for (const auto& [number, answer] : bare.answers) CHECK(answer);
-    owner.peer->ask(w.now, 1, call::FindJobs{{.limit = limits::kFindLimit}}, kNever);
+    owner.peer->ask(w.now, 1,
+                    call::FindJobs{{.limit = limits::kFindLimit}, {JobQuery::Detail::kBrief}},
+                    kNever);
     w.settle();
     std::vector<CallNumber> stored;
     for (const auto& job : std::get<FoundJobs>(*owner.answers.at(1)).jobs) {

@@ -28,7 +28,6 @@ std::vector<Bytes> samples() {
   item.payload.inlined = payload;
   put(item);
   put(wire::JobDone{{7, 1}, 1, 1, payload, "error", Millis{5}});
-  item.added = WallTime{};
   item.priority = 9;
   put(item);
   put(wire::JobDone{{7, 1}, 1, 4, {}, {}, Millis{5}});

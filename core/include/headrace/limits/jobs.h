@@ -10,16 +10,12 @@ namespace headrace::limits {
 inline constexpr std::size_t kUnstoredResults = 256 << 20;
 inline constexpr std::size_t kErrorsKept = 20;  // The newest attempts of one job.
 
-inline constexpr unsigned kDeliveries = 20;   // Lost workers per job, at consumers of release 0.1.
-inline constexpr unsigned kAttempts = 1'000;  // The highest `max_attempts`.
-inline constexpr unsigned kParallel = 1'024;  // The slots of one consumer.
+inline constexpr unsigned kAttempts = 1'000;              // The highest `max_attempts`.
+inline constexpr unsigned kParallel = 1'024;              // The slots of one consumer.
 inline constexpr std::size_t kUniqueBytes = 2'000 << 20;  // Per owner: 16 million short keys.
 // The jobs that a handler adds with its completion (as many as a transaction), and their size.
 inline constexpr std::size_t kOutputJobs = 100'000;
 inline constexpr std::size_t kOutputBytes = 32 << 20;
-// The same two limits at an owner of release 0.2 or 0.3.
-inline constexpr std::size_t kOldOutputJobs = 10'000;
-inline constexpr std::size_t kOldOutputBytes = 16 << 20;
 // Larger parameters are omitted from lists, and from notifications. The parameters for
 // notifications stay in memory while their job runs.
 inline constexpr std::size_t kListedParams = 16 << 10;

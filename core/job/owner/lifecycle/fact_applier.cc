@@ -125,7 +125,7 @@ void FactApplier::judge_root(Turn& turn, std::uint64_t number, const JobPtr& hol
 
 bool FactApplier::is_at_home(std::uint64_t root) const {
   return table_.unaccepted_roots().contains(root) && !waiting_.outgoing().contains(root) &&
-         queues_.settled() && !queues_.is_held() && facts_.conditions.stores_facts &&
+         queues_.settled() && !queues_.is_held() &&
          queues_.lane(table_.find_parent(root)->lane).queue->halted.empty();
 }
 

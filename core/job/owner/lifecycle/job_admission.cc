@@ -296,17 +296,8 @@ Result<void> JobAdmission::check_workflows(AddRequest& add) const {
   for (std::size_t i = 0; i < add.jobs.size(); i += add.weight(i)) {
     NewJob& job = add.jobs[i];
     if (!job.step && !job.extras) continue;
-    if (!storage_.workflows().facts().conditions.stores_facts &&
-        (job.extras->has_deadline() || job.extras->key_until != KeyUntil::kReturned ||
-         job.step->stops_on_failure)) {
-      auto refused = add.refuse(
-          i, {Code::kUnreachable,
-              "a host of the replica set runs a release before 0.5, which has no deadline, "
-              "key_until or on_failure=stop; upgrade all hosts"});
-      if (!refused) return refused;
-    } else if (job.extras->has_deadline() && job.level != Level::kMemory) {
+    if (job.extras->has_deadline() && job.level != Level::kMemory)
       job.step.edit();  // The job's link holds the deadline.
-    }
     has_steps |= static_cast<bool>(job.step);
     if (job.step->returned) ++returned;
     if (job.step->distance == 0) is_returned = job.step->returned;
@@ -333,7 +324,7 @@ bool JobAdmission::must_await_home(const AddRequest& add, const WorkflowStep& st
   const bool has_own_id = job.foreign_id && (add.may_repeat || add.parent != 0);
   if (!step.wait || step.link.copy > 0 || (!has_own_id && job.extras->unique.empty())) return false;
   const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
-  return queue.spec.cluster && (!queue.halted.empty() || queue.version == 0) && !has_old_owners_();
+  return queue.spec.cluster && (!queue.halted.empty() || queue.version == 0);
 }
 
 // More copies than max_length could never be retried, so they need only an empty queue.

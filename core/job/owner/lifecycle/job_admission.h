@@ -67,15 +67,10 @@ class JobAdmission final {
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
   void set_spare_bytes(std::uint64_t bytes) { spare_bytes_ = bytes; }  // See Store::spare_bytes().
   std::uint64_t spare_bytes() const { return spare_bytes_; }
-  // `check` may refuse each add that has a workflow. `has_old_owners` is about release 0.4 and earlier.
-  void check_workflows_by(std::function<Result<void>()> check,
-                          std::function<bool()> has_old_owners) {
+  // `check` may refuse each add that has a workflow.
+  void check_workflows_by(std::function<Result<void>()> check) {
     check_workflows_ = std::move(check);
-    has_old_owners_ = std::move(has_old_owners);
   }
-  // `ask` says whether each other owner lets an arriving copy take the unique key of its original.
-  void ask_about_copies_by(std::function<bool()> ask) { owners_pass_keys_ = std::move(ask); }
-  bool owners_pass_keys() const { return owners_pass_keys_(); }
   // Whether the queue of `copy` would take `count` such jobs now.
   Result<void> check_copies(NewJob& copy, std::uint64_t count);
   // `inquire` returns null unless other owners must be asked. The answers come after it has returned.
@@ -138,8 +133,6 @@ class JobAdmission final {
   std::uint64_t spare_bytes_ = UINT64_MAX;
   Inquire inquire_;
   std::function<Result<void>()> check_workflows_;
-  std::function<bool()> has_old_owners_ = [] { return false; };
-  std::function<bool()> owners_pass_keys_ = [] { return false; };
 };
 
 }  // namespace headrace::job

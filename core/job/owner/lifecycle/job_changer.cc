@@ -42,11 +42,7 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
       result.open_workflows.push_back(job->root());
     return changed;
   };
-  change_each(turn, call.numbers, call.how, one,
-              [kill_at, done = std::move(done)](ChangedJobs result, const After& after) {
-                result.knows_kills = kill_at.has_value();
-                done(std::move(result), after);
-              });
+  change_each(turn, call.numbers, call.how, one, std::move(done));
 }
 
 // Returns whether the caller should confirm the stop. A running root that the call leaves alone gets
@@ -54,9 +50,7 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
 bool JobChanger::store_stop(Turn& turn, const JobPtr& root, How how,
                             std::optional<std::uint64_t> kill_after) {
   FactTable& facts = storage_.workflows().facts();
-  if (how == How::kRetry || !root->is_root() || root->extended->retried_as ||
-      !facts.conditions.stores_facts)
-    return false;
+  if (how == How::kRetry || !root->is_root() || root->extended->retried_as) return false;
   // The next owner would end the root as STOPPED, so a removal must wait for the transfer.
   if (how != How::kStop && outgoing_.contains(root->number)) return false;
   if (how == How::kErase && (!is_terminal(root->state) || !facts.covering(*root).empty()))

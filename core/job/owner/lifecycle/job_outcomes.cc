@@ -179,8 +179,7 @@ bool JobOutcomes::has_other_worker(const Job& job, const Lane& lane) {
              (active_.waits().is_stalled(one.first) && !lenders.contains(one.first));
     });
   };
-  const auto windows = waiting_.rerouted().untried(
-      lane, {.tried = job.extended->tried, .feature = WorkerNeeds::feature_for(job)});
+  const auto windows = waiting_.rerouted().untried(lane, {.tried = job.extended->tried});
   return !std::ranges::all_of(windows, is_taken_by_other_waits);
 }
 

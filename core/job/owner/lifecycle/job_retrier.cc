@@ -40,8 +40,7 @@ bool JobRetrier::may_take_key(const Job& job, bool holds_key) {
   const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
   if (!queue.spec.cluster || queue.halted.empty()) return true;
   // The home passes a key only from the job that was retried, and may not know an unstarted copy.
-  const bool may_be_unknown = job.extras->retry_of && job.deliveries == 0;
-  return !may_be_unknown && admission_.owners_pass_keys();
+  return !job.extras->retry_of || job.deliveries > 0;
 }
 
 Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {

@@ -30,9 +30,10 @@ bool is_quick_and_busy(const Window& window, MonoTime now) {
   return window.is_quick() && now - kBusyWithin < window.last_outcome;
 }
 
-// Whether the owner need not hear of the job's start, and any consumer may run the job.
+// Whether the owner need not hear of the job's start, and any consumer may run the job. A parent
+// is left out, because it may first have to read its parts.
 bool is_ordinary(const Job& job) {
-  return !job.extended->on_probation() && !WorkerNeeds::any_of(job) &&
+  return !job.extended->on_probation() && !job.wait && job.extended->tried.empty() &&
          job.extras->unique_until != UniqueUntil::kStarted;
 }
 
@@ -158,17 +159,16 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
 bool JobSender::is_blocked(const Now& now, const Lane& lane, Window& best) {
   if (!rerouted_.is_full(*lane.queue)) return false;
   const JobPtr job = waiting_.cache().peek(lane.head.job);
-  return job && WorkerNeeds::any_of(*job) &&
+  return job && !job->extended->tried.empty() &&
          rerouted_.choose_window(now, lane, *job, best) == nullptr;
 }
 
 // Null if the job must wait for a busy worker that has not tried it.
 Window* JobSender::choose_window(const Now& now, const Lane& lane, const Job& job, Window& best) {
-  Window* at_adder = nullptr;
-  if (lane.queue->spec.prefer_adder)
-    at_adder = dispatcher_.idle_at(adder_of(job, storage_.viewpoint(now)), lane);
-  Window& preferred = at_adder != nullptr && job.extended->tried.empty() ? *at_adder : best;
-  return WorkerNeeds::any_of(job) ? rerouted_.choose_window(now, lane, job, preferred) : &preferred;
+  if (!job.extended->tried.empty()) return rerouted_.choose_window(now, lane, job, best);
+  if (!lane.queue->spec.prefer_adder) return &best;
+  Window* at_adder = dispatcher_.idle_at(adder_of(job, storage_.viewpoint(now)), lane);
+  return at_adder != nullptr ? at_adder : &best;
 }
 
 bool JobSender::add_to_place(Turn& turn, std::uint64_t id, const SharedPlaces::Place& place) {
@@ -223,25 +223,22 @@ void JobSender::set_conditions(const Now& now, Job& job, const Lane& lane, const
   const bool frees_key = job.extras->unique_until == UniqueUntil::kStarted;
   const bool paced = queue.interval != Nanos{};
   const bool fenced =
-      window.takes_orders &&
-      (frees_key || paced || (is_limited(lane) && window.key.node != storage_.self()));
+      frees_key || paced || (is_limited(lane) && window.key.node != storage_.self());
   if (fenced || job.extended || queue.lease != kLease || !window.label.empty()) {
     ExtendedState& extended = job.extended.edit();
     extended.fenced = fenced;
     // A remote consumer's node serves many workers, which a lone run would halt for nothing.
-    extended.alone = window.takes_orders && !window.is_remote && extended.on_probation() &&
-                     queue.max_crashes != kNoLimit;
+    extended.alone = !window.is_remote && extended.on_probation() && queue.max_crashes != kNoLimit;
     if (extended.alone) window.consumer->lone_job = job.number;
     extended.worker = window.label;
     extended.host = window.host;
     extended.granted = false;
-    extended.lease = window.takes_orders ? queue.lease : std::max<Millis>(queue.lease, kLease);
+    extended.lease = queue.lease;
   }
   if (job.notes && job.notes->progress) {
     job.notes.edit().progress.reset();
     storage_.set_notes(now, job, *job.notes);
   }
-  if (frees_key && !fenced) storage_.unique_keys().release(job);
 }
 
 // A dispatch is normally stored first, so that crashes are counted and a restarted owner knows
@@ -309,14 +306,6 @@ void JobSender::send_recorded(Turn& turn, Window& window) {
     send(turn, active_.at(window.recorded.front()));
 }
 
-void JobSender::warn_of_ignored_headers(Turn& turn, const Job& job) {
-  if (std::exchange(warned_of_headers_, true)) return;
-  turn.note(LogCode::warning("job.headers_ignored"),
-            "job " + job.id.hex() + " at " + job.topic +
-                " has headers, but its worker runs a release before 0.4 and cannot read them; "
-                "upgrade the workers");
-}
-
 // The job gets its number in the window only now, because a late number counts as lost.
 void JobSender::send(Turn& turn, ActiveJob& active) {
   if (finisher_.mark_if_stopped(turn, *active.job))
@@ -339,15 +328,11 @@ void JobSender::send(Turn& turn, ActiveJob& active) {
   item.attempt = job.attempts + 1;
   item.deliveries = job.dispatch->deliveries;
   item.params = job.params;
-  item.result_bytes = limits::kResultBytes;
-  Bytes terms;
-  if (window.takes_orders)
-    terms = terms_of(job, queues_.lane(job.lane), tasks, turn.wall, granted, active.shared_place);
+  const Bytes terms =
+      terms_of(job, queues_.lane(job.lane), tasks, turn.wall, granted, active.shared_place);
   item.terms = terms;
-  if (!window.takes_level && !job.extras->headers.empty()) warn_of_ignored_headers(turn, job);
   item.added = job.added;
   item.priority = active.urgency;
-  if (window.takes_level) item.level = kProtocolLevel;
   item.last_attempt = item.attempt >= max_attempts_of(job, window.queue->spec, tasks);
   if (job.payload.size() > limits::kChunkBytes) {
     item.payload.blob = turn.next_blob();

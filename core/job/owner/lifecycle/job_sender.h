@@ -52,7 +52,6 @@ class JobSender final {
   void load_payload(Turn& turn, const Job& job);
   void try_send(Turn& turn, ActiveJob& active);
   void send(Turn& turn, ActiveJob& active);
-  void warn_of_ignored_headers(Turn& turn, const Job& job);
 
   JobStorage& storage_;
   Queues& queues_;
@@ -69,7 +68,6 @@ class JobSender final {
   std::uint64_t synced_below_ = 0;          // The ordered jobs below this number are on disk.
   std::map<Level, std::vector<wire::JobClaim>> uncommitted_;  // The dispatches of this turn.
   std::uint64_t dispatched_ = 0;
-  bool warned_of_headers_ = false;
 };
 
 }  // namespace headrace::job

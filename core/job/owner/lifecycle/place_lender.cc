@@ -80,13 +80,9 @@ void PlaceLender::update_kept_slots() {
     const Dispatch& dispatch = *active_.at(run).job->dispatch;
     return ConsumerKey{dispatch.consumer, dispatch.consumer_number};
   };
-  const auto hides_waits = [&](std::uint64_t run) {
-    const auto* node = nodes_.find(consumer_of(run).first);
-    return node != nullptr && is_known_to_lack(node->facts.level, Feature::kJobWaits);
-  };
   std::set<std::uint64_t> out_of_sight, local_runners;
   for (const auto& [run, wait] : waits_.all()) {
-    if (!wait.absent && (wait.runner == 0 || !hides_waits(wait.runner))) continue;
+    if (!wait.absent) continue;
     for (const auto above : waits_.chain_above(run)) out_of_sight.insert(above);
   }
   KeptSlotsByConsumer kept;
@@ -182,14 +178,14 @@ void PlaceLender::start(Turn& turn, std::uint64_t run, const JobPtr& job, const 
 // Null if no window has credit, or if the job would wait for a slot although a lent slot is free.
 // Then the windows that could take the job are asked for credit.
 Window* PlaceLender::choose_window(const Lane& lane, const Lenders& lenders, const Job& job) {
-  const WorkerNeeds needs{.tried = job.extended->tried, .feature = WorkerNeeds::feature_for(job)};
+  const WorkerNeeds needs{.tried = job.extended->tried};
   const bool reroutes = !needs.tried.empty() && !waiting_.rerouted().untried(lane, needs).empty();
   Window* best = nullptr;
   std::vector<Window*> without_credit;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue != lane.queue || !window.open() || window.share->most == 0 ||
         !window.ready_set->topics.matches(lane.topic) ||
-        (reroutes && has_tried(needs.tried, window)) || !needs.is_able(window)) {
+        (reroutes && has_tried(needs.tried, window))) {
       continue;
     }
     const bool at_node = std::ranges::count(lenders, window.share, &Lenders::value_type::first) > 0;

@@ -17,15 +17,13 @@ namespace headrace::job {
 class PlaceLender final {
  public:
   PlaceLender(JobStorage& storage, Queues& queues, Dispatcher& dispatcher, ActiveJobs& active,
-              JobFetcher& fetcher, WaitingJobs& waiting, ConsumerNodes& nodes,
-              JobFinisher& finisher, JobSender& sender)
+              JobFetcher& fetcher, WaitingJobs& waiting, JobFinisher& finisher, JobSender& sender)
       : storage_(storage),
         queues_(queues),
         dispatcher_(dispatcher),
         active_(active),
         fetcher_(fetcher),
         waiting_(waiting),
-        nodes_(nodes),
         finisher_(finisher),
         sender_(sender) {}
 
@@ -59,7 +57,6 @@ class PlaceLender final {
   ActiveJobs& active_;
   JobFetcher& fetcher_;
   WaitingJobs& waiting_;
-  ConsumerNodes& nodes_;
   JobFinisher& finisher_;
   JobSender& sender_;
   Waits& waits_ = active_.waits();

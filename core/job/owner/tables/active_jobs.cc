@@ -140,7 +140,6 @@ void ActiveJobs::send_orders(Turn& turn) {
   orders_at_ = ordered_.empty() ? kNever : turn.mono + kOrderAgain;
   for (const auto number : ordered_) {
     const ActiveJob& active = at(number);
-    if (active.window != nullptr && !active.window->takes_orders) continue;
     Order order = order_for(turn, *active.job);
     if (active.revoked) order.say = Order::Say::kOver;
     order.doubts = active.stage == ActiveJob::Stage::kDetached;

@@ -127,8 +127,6 @@ Result<void> ConsumerNodes::check_kill(const Job& job, const Window* window) con
            ' ' + why + "; a stop without a kill still works";
   };
   if (!can_kill) return fail(Code::kUnreachable, refusal("is offline, or has stopped taking jobs"));
-  if (node != nullptr && !supports(node->facts.level, Feature::kJobKills))
-    return fail(Code::kInvalid, refusal("runs release 0.3 or earlier"));
   return fail(Code::kInvalid, refusal("cannot kill it, because a kill needs a shell worker, or "
                                       "`headrace worker` without --foreground"));
 }
@@ -156,9 +154,6 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
            .sender = WindowSender(incarnation_, forgotten_ << 32),
            .queue = &queue,
            .slots = std::max(advert.parallel, 1U),
-           .takes_orders = supports(node.facts.level, Feature::kJobOrders),
-           .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
-           .level = node.facts.level,
            .can_kill = advert.can_kill,
            .is_remote = advert.is_remote,
            .label = advert.label,

@@ -7,7 +7,6 @@
 #include "core/job/consumer/job_intake.h"
 #include "core/job/dispatch/dispatcher.h"
 #include "core/job/owner/tables/job_storage.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace::job {
 
@@ -15,7 +14,6 @@ struct NodeFacts {
   std::string name{};
   std::map<std::string, std::string> tags{};
   unsigned cores = 0;
-  ProtocolLevel level = kUnknownLevel;
   bool is_leaf = false;
 };
 

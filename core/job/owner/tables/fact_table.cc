@@ -83,8 +83,7 @@ WorkflowFact FactTable::stop_of(const Job& root) const {
 }
 
 bool FactTable::store(Turn& turn, const WorkflowFact& fact) {
-  if (!conditions.stores_facts || !entries_.try_emplace(fact.key, Entry{fact, turn.mono}).second)
-    return false;
+  if (!entries_.try_emplace(fact.key, Entry{fact, turn.mono}).second) return false;
   WriteBatch row;
   record::put(row, fact_row_key(fact.key), kRecordVersion, call::to_bytes(fact));
   turn.batch(Level::kDisk);

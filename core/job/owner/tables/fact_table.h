@@ -23,7 +23,6 @@ class FactTable final {
   // The engine keeps these up to date.
   struct Conditions {
     NodeId self{};
-    bool stores_facts = true;  // False in a replica set that has a host of release 0.4.
     bool jobs_travel = false;
     // While the owner asks its peers for facts, the jobs of workflows below this number wait.
     std::uint64_t unchecked_below = 0;

@@ -35,32 +35,24 @@ std::vector<Window*> ReroutedJobs::untried(const Lane& lane, const WorkerNeeds& 
   std::vector<Window*> found;
   if (needs.tried.size() >= limits::kTriedWorkers) return found;
   for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
-    if (window->in_service() && needs.is_able(*window) && needs.is_untried(*window))
+    if (window->in_service() && needs.is_untried(*window))
       found.push_back(dispatcher_.find(window->key));
   }
   return found;
 }
 
-std::optional<std::vector<Window*>> ReroutedJobs::suitable(const Lane& lane,
-                                                           const WorkerNeeds& needs) const {
-  if (auto windows = untried(lane, needs); !windows.empty()) return windows;
-  if (needs.feature) return untried(lane, {.feature = needs.feature});
-  return {};
-}
-
 Window* ReroutedJobs::choose_window(const Now& now, const Lane& lane, const Job& job,
                                     Window& best) {
   const auto needs = WorkerNeeds::of(job);
-  if (needs.tried.empty() && needs.is_able(best)) return &best;
-  const auto windows = suitable(lane, needs);
-  if (!windows) return &best;
+  const auto windows = untried(lane, needs);
+  if (windows.empty()) return &best;
   // A recall for an idle worker that cannot run this job would bring the job back again and again.
   for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
-    if (has_tried(needs.tried, *window) || !needs.is_able(*window))
+    if (has_tried(needs.tried, *window))
       dispatcher_.find(window->key)->no_recalls_until = now.mono + kNoRecallsFor;
   }
   Window* chosen = nullptr;
-  for (Window* window : *windows) {
+  for (Window* window : windows) {
     if (window->credit() > 0 && (chosen == nullptr || window->order < chosen->order))
       chosen = window;
   }
@@ -72,8 +64,7 @@ void ReroutedJobs::add(const Job& job, Lane& lane) {
   by_queue_[lane.queue->number][job.number] = {lane.number, lane.head, needs};
   queues_.pause(lane);
   queues_.remove(lane, job.number);
-  for (Window* window : suitable(lane, needs).value_or(std::vector<Window*>{}))
-    dispatcher_.seek(*window, true);
+  for (Window* window : untried(lane, needs)) dispatcher_.seek(*window, true);
 }
 
 bool ReroutedJobs::is_full(const Queue& queue) const {
@@ -140,15 +131,14 @@ void ReroutedJobs::review(QueueNumber queue) {
     const Lane& lane = queues_.lane(job.lane);
     if (waiting != nullptr && waiting->needs.tried == job.needs.tried &&
         waiting->needs.refused <= job.needs.refused &&
-        waiting->needs.feature == job.needs.feature &&
         &queues_.lane(waiting->lane).lane_set == &lane.lane_set) {
       continue;
     }
-    if (const auto windows = suitable(lane, job.needs)) {
+    if (const auto windows = untried(lane, job.needs); !windows.empty()) {
       const auto free = std::ranges::find_if(
-          *windows, [&](const Window* window) { return window->credit() > promised[window]; });
-      if (free == windows->end()) {
-        sought.insert(windows->begin(), windows->end());
+          windows, [&](const Window* window) { return window->credit() > promised[window]; });
+      if (free == windows.end()) {
+        sought.insert(windows.begin(), windows.end());
         waiting = &job;
         continue;
       }

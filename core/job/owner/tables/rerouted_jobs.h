@@ -7,12 +7,8 @@
 //
 // The end of a worker's pause lets the worker try those jobs again, because it may be repaired.
 // The worker stays on their lists, so that a job which runs nowhere still comes to an end.
-//
-// A parent in a workflow goes only to a worker that can read its parts, and waits while none runs.
-// The same applies to a task whose arguments are in the payload.
 #pragma once
 
-#include "core/call/job/task_params.h"
 #include "core/job/dispatch/dispatcher.h"
 
 namespace headrace::job {
@@ -27,19 +23,8 @@ struct WorkerNeeds {
   TriedWorkers tried{};
   // The number in the token of the job's last run. A worker may have been repaired since then.
   std::uint64_t refused = UINT64_MAX;
-  std::optional<Feature> feature{};
 
-  static std::optional<Feature> feature_for(const Job& job) {
-    if (job.payload_bytes != 0 && has_arguments_in_payload(job.params))
-      return Feature::kLargeArguments;
-    return job.wait ? std::optional(Feature::kWorkflows) : std::nullopt;
-  }
-  static WorkerNeeds of(const Job& job) {
-    return {job.extended->tried, job.answered.number, feature_for(job)};
-  }
-  static bool any_of(const Job& job) { return feature_for(job) || !job.extended->tried.empty(); }
-  bool any() const { return feature || !tried.empty(); }
-  bool is_able(const Window& window) const { return !feature || supports(window.level, *feature); }
+  static WorkerNeeds of(const Job& job) { return {job.extended->tried, job.answered.number}; }
   bool is_untried(const Window& window) const {
     return refused < window.repaired_at || !has_tried(tried, window);
   }
@@ -56,10 +41,9 @@ class ReroutedJobs final {
   };
   using Entries = std::map<std::uint64_t, Entry>;  // By job number.
 
+  // The workers that the job must go to. Empty if any worker will do.
   std::vector<Window*> untried(const Lane& lane, const WorkerNeeds& needs) const;
-  // The workers that the job must go to. Nothing if any worker will do.
-  std::optional<std::vector<Window*>> suitable(const Lane& lane, const WorkerNeeds& needs) const;
-  // The window for a job that has WorkerNeeds. Null: the job must wait for a busy worker.
+  // The window for a job that a worker has tried. Null: the job must wait for a busy worker.
   Window* choose_window(const Now& now, const Lane& lane, const Job& job, Window& best);
   // Takes the first job of the lane out of the lane, and asks the untried workers for credit.
   void add(const Job& job, Lane& lane);

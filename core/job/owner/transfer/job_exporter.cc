@@ -48,10 +48,8 @@ void JobExporter::revoke(Turn& turn, ActiveJob& active) {
     return active_.repeat_order(turn, job.number);
   }
   // Nothing depends on this order, so it is sent only once.
-  if (active.window == nullptr || active.window->takes_orders) {
-    turn.send(job.dispatch->consumer, wire::Lane::kData,
-              to_message(Order{job.number, job.dispatch->token, Order::Say::kOver}));
-  }
+  turn.send(job.dispatch->consumer, wire::Lane::kData,
+            to_message(Order{job.number, job.dispatch->token, Order::Say::kOver}));
   storage_.log_interrupted(turn, job, DeliveryOutcome::kReturned,
                            "the owner is handing over its jobs");
   requeuer_.requeue(turn, job.number);

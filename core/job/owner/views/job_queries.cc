@@ -65,8 +65,7 @@ std::vector<std::uint64_t> JobQueries::active_for(const Filter& filter) const {
 }
 
 void JobQueries::find(Turn& turn, Search search) {
-  const bool as_released = search.filter.query().detail == JobQuery::Detail::kAsReleased;
-  search.done = [this, filter = search.filter, end = as_released ? 0 : storage_.next_number(),
+  search.done = [this, filter = search.filter, end = storage_.next_number(),
                  done = std::move(search.done)](Turn& later, Result<FoundJobs> found) {
     if (found) {
       const auto view = storage_.viewpoint(later);
@@ -76,8 +75,6 @@ void JobQueries::find(Turn& turn, Search search) {
       // Any job from before the owner's start may have arrived and left.
       found->passed_below = std::max(storage_.arrivals().passed_below(), storage_.numbers().view()
                                                                              << Numbering::kBits);
-      found->refined = is_refined(filter.given(), filter.query());
-      found->by_adder = selects_adder(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) {
         statistics_.explain(found->jobs);
         for (JobInfo& job : found->jobs) name_workers(job);
@@ -92,7 +89,7 @@ void JobQueries::find(Turn& turn, Search search) {
 }
 
 std::vector<JobInfo> JobQueries::find_in_memory(const Now& now, const JobFilter& filter) const {
-  const auto valid = Filter::make(filter, {});
+  const auto valid = Filter::make(filter, {JobQuery::Detail::kBrief});
   if (!valid) return {};
   return storage_.memory_jobs().list(*valid, storage_.viewpoint(now), active_for(*valid)).jobs;
 }

@@ -163,8 +163,8 @@ bool QueueInspector::hangs(const Job& job, const Lane& lane) {
 
 TopicWait QueueInspector::wait_for_consumers(const LaneSet& topic, const AskWorkers& ask) {
   if (const auto* job = rerouted_job(topic)) {
-    if (const auto windows = rerouted_.suitable(queues_.lane(job->lane), job->needs))
-      return wait_for_slots({windows->begin(), windows->end()}, ask);
+    const auto windows = rerouted_.untried(queues_.lane(job->lane), job->needs);
+    if (!windows.empty()) return wait_for_slots({windows.begin(), windows.end()}, ask);
   }
   return wait_for_any_slot(topic, ask);
 }
@@ -186,7 +186,7 @@ TopicWait QueueInspector::wait_for_slots(const std::vector<const Window*>& windo
                            window->queue->running == 0 && window->last_outcome < now_.mono - kQuiet;
     if (is_unused) return {WaitCause::kNotStarting};
     has_worker = true;
-    // A busy worker of any release answers a request for credit, so silence excuses no wait.
+    // A busy worker answers a request for credit, so silence excuses no wait.
     const bool is_silent = window->sender.want() > 0 && window->sender.credit() == 0 &&
                            window->heard < now_.mono - kQuiet;
     if (!is_silent && consumers.size() < kInspectedConsumers) consumers.push_back(window->key);

@@ -371,13 +371,6 @@ std::string QueueStatistics::why_busy(const Lane& lane) const {
 
 std::string QueueStatistics::why_rerouted(const ReroutedJobs::Entry& job) const {
   const auto windows = rerouted_.untried(queues_.lane(job.lane), job.needs);
-  if (job.needs.tried.empty()) {
-    const std::string why =
-        job.needs.feature == Feature::kLargeArguments
-            ? "the job's arguments exceed 1 MiB, so it waits for a worker of release 0.5"
-            : "the job reads the outcomes of its parts, so it waits for a worker of release 0.4";
-    return why + " or later" + (windows.empty() ? "; upgrade a worker" : "");
-  }
   std::string why = "a worker cannot run the job, so it waits for a worker that has not tried it";
   if (!windows.empty()) why += ", such as " + nodes_.worker_name(windows.front()->key.node);
   return why;

@@ -40,7 +40,7 @@ void Completions::measure(const Now& now, const ActiveJob& active, const wire::J
     if (active.window != nullptr) Dispatcher::handed_back(*active.window, now.mono);
     return;
   }
-  const auto took = done.took.value_or(now.wall - active.job->dispatch->started);
+  const auto took = done.took;
   const auto waited = now.wall - took - active.ready;
   Lane& lane = queues_.lane(active.job->lane);
   JobFigures& figures = Queues::figures_of(lane);

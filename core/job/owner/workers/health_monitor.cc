@@ -125,7 +125,7 @@ void HealthMonitor::pause_worker(Turn& turn, Window& window) {
 void HealthMonitor::slow_worker(Turn& turn, Window& window, const Job& job,
                                 const wire::JobDone& done) {
   Slowdown& slowdown = window.slowdown;
-  if (!done.took || *done.took >= Slowdown::kQuick) return slowdown.reset();
+  if (done.took >= Slowdown::kQuick) return slowdown.reset();
   slowdown.on_quick_failure();
   if (!slowdown.fails_quickly() || window.ready_set == nullptr) return;
   const auto works = [&](const Window* other) { return works_beside(window, *other, turn.mono); };

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/job/limited.h"
-#include "headrace/limits/jobs.h"
 
 namespace headrace::job {
 namespace {
@@ -16,10 +15,6 @@ constexpr std::chrono::seconds kProbationSilence{60};  // A lone run may be sile
 bool was_resumed(const Job& job) { return job.extended->lapsed.token == job.dispatch->token; }
 
 std::string why_lost_too_often(const Job& job, const Waits::Wait* wait) {
-  if (!job.extended->alone) {
-    return "it was delivered " + std::to_string(job.deliveries) +
-           " times, and its workers were lost before they reported an outcome";
-  }
   const auto ended = "process ended " + std::to_string(job.extended->crashes) + " times";
   if (wait == nullptr)
     return "it crashes its worker: the " + ended + " while it ran this job and no other";
@@ -52,7 +47,6 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
     return completions_.fail_killed(turn, job, active.exceeded_limit);
   if (active.will_be_killed && job->extended->kill_at) return end_killed(turn, *job);
   const Dispatch dispatch = *job->dispatch;
-  const bool reports = active.window == nullptr || active.window->takes_orders;  // Not release 0.1.
   // A run that has waited for other jobs may have added the job that causes the kill.
   const bool is_spared = active.will_be_killed && !active_.waits().waiters().contains(number) &&
                          job->extended->hand_backs < kFreeKills;
@@ -65,7 +59,7 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   if (may_still_run && job->extended->kill_at) job->extended.edit().lapsed = dispatch;
   is_free ? requeuer_.requeue(turn, number) : count_loss(turn, job);
   // A run under a limit cannot be resumed, but a later kill needs its token.
-  if (!may_still_run || !reports || !waiting_.contains(*job)) return;
+  if (!may_still_run || !waiting_.contains(*job)) return;
   job->extended.edit().lapsed = dispatch;
   storage_.write(turn, *job);
   active_.leases().remember_lapsed(job);
@@ -87,11 +81,7 @@ void LostRuns::count_loss(Turn& turn, const JobPtr& job) {
   if (extended.alone) ++extended.crashes;
   const Lane& lane = queues_.lane(job->lane);
   lane.lane_set.on_failure(turn.mono, turn.wall - job->dispatch->started, job->number);
-  const auto most = lane.queue->spec.max_crashes;
-  // Consumers of release 0.1 run nothing alone.
-  const bool too_often = extended.alone
-                             ? extended.crashes >= most
-                             : most != kNoLimit && extended.silent_ends >= limits::kDeliveries;
+  const bool too_often = extended.alone && extended.crashes >= lane.queue->spec.max_crashes;
   if (!too_often || extended.ends_as) return requeuer_.requeue(turn, job->number);
   job->consumer = job->dispatch->consumer;
   job->started = job->dispatch->started;

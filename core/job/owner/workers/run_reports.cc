@@ -11,7 +11,7 @@ void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
     return end_run(turn, from, {report.number, report.token}, /*only_to_kill=*/false);
   active_.leases().renew(turn, *active);
   Window* window = active->window;
-  if (window != nullptr && report.takes_grants && report.sent > window->report_sent) {
+  if (window != nullptr && report.is_fenced && report.sent > window->report_sent) {
     window->report_sent = report.sent;
     window->report_heard = turn.mono;
   }
@@ -27,8 +27,7 @@ void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
   // As in ActiveJobs::send_orders(), a stop must be durable before the consumer acts on it.
   if (order.say == Order::Say::kStop) after = turn.after(active->job->level);
   active_.follow_wait(report.number, report.awaited);
-  order.stalled =
-      window != nullptr && window->takes_level && active_.waits().is_stalled(report.number);
+  order.stalled = window != nullptr && active_.waits().is_stalled(report.number);
   order.serial = report.notes ? report.serial : 0;
   turn.send(from, wire::Lane::kControl, to_message(order), after);
 }
