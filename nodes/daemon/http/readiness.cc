@@ -22,16 +22,10 @@ Result<void> check_readiness(const std::shared_ptr<CallTarget>& target, Millis t
     if (!body) return fail(body.error().code, where + body.error().message);
     call::NodeReport report;
     call::ProgressReport facts;
-    if (!call::from_bytes(*body, report))
+    if (!call::from_bytes(*body, report) || !call::from_bytes(report.progress, facts))
       return fail(Code::kProtocol, where + "the report is malformed");
-    if (!call::from_bytes(report.progress, facts)) {  // Release 0.3 reports only a full disk.
-      if (report.disk.full) return fail(Code::kFull, where + "the disk is full");
-      return {};
-    }
     if (!facts.refusal.empty()) return fail(Code::kUnreachable, where + facts.refusal);
     const bool stores_job = facts.owner.is_zero();
-    if (stores_job && report.outbox.empty())
-      return {};  // No store here, and an owner of 0.1 or 0.2.
     const auto disk = stores_job ? progress::judge_disk(facts) : progress::Disk::kUnknown;
     if (disk == progress::Disk::kWorks) return {};
     if (disk == progress::Disk::kHangs || poll.is_over())

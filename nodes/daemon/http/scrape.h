@@ -29,7 +29,7 @@ struct Scrape {
   std::string replica_set{};  // The name of the set that the node hosts, if any.
   bool runs_set = false;      // The set's node runs here. If `set` is empty, it did not answer.
   std::optional<SetScrape> set{};
-  std::optional<call::DurationHistogram> syncs{};  // Empty without a store, and for release 0.4.
+  std::optional<call::DurationHistogram> syncs{};  // Empty until a store has synced.
 };
 
 // Asks `member` through `target`. Of the member, only id, name, version and has_store are used.

@@ -9,12 +9,6 @@
 namespace headrace::status {
 namespace {
 
-// Release 0.3 reports only the name of a member's credential.
-bool has_revoked_credential(const Member& member, const std::vector<trust::Certificate>& revoked) {
-  if (!member.key.empty() || member.credential.empty()) return member.revoked;
-  return std::ranges::count(revoked, member.credential, &trust::Certificate::name) > 0;
-}
-
 RevocationState state_of_live_node(const SurveyedNode& node,
                                    const std::vector<trust::Certificate>& revoked) {
   using Kind = RevocationState::Kind;
@@ -22,11 +16,7 @@ RevocationState state_of_live_node(const SurveyedNode& node,
     return RevocationState{node.member.id, display_name(node.member), kind, std::move(detail)};
   };
   const auto& report = node.security;
-  if (node.member.leaf && !node.report && !node.silent)
-    return row(Kind::kNoStores, "is a leaf, which a node of release 0.3 cannot ask; use --node");
-  if (!report && (node.silent || node.member.security == "unknown"))
-    return row(Kind::kSilent, "does not answer");
-  if (!report && !node.member.credential.empty()) return row(Kind::kTooOld);
+  if (!node.report) return row(Kind::kSilent, "does not answer");
   if (!report || report->authorities.empty())
     return row(Kind::kLacking, "has no credential, and admits anyone");
   const bool has_all = std::ranges::all_of(revoked, [&](const trust::Certificate& one) {
@@ -40,9 +30,9 @@ RevocationState state_of_live_node(const SurveyedNode& node,
 }  // namespace
 
 std::string_view to_string(RevocationState::Kind kind) {
-  constexpr std::array<std::string_view, 9> kNames{"confirmed", "revoked",   "too_old",
-                                                   "other_key", "no_stores", "lacking",
-                                                   "not_saved", "silent",    "offline"};
+  constexpr std::array<std::string_view, 8> kNames{"confirmed", "revoked", "other_key",
+                                                   "no_stores", "lacking", "not_saved",
+                                                   "silent",    "offline"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -63,7 +53,7 @@ std::vector<RevocationState> check_revocation(const Survey& survey,
     }
     if (!is_live(member)) continue;
     // A node that has answered with another credential of that name must confirm like any other.
-    const bool is_cut_off = !node.report && has_revoked_credential(member, revoked);
+    const bool is_cut_off = !node.report && member.revoked;
     // The node of a replica set ends with its host's credential, and starts again at another host.
     if (is_cut_off && is_replica_set(survey, member.id)) continue;
     rows.push_back(is_cut_off ? RevocationState{member.id, display_name(member), Kind::kRevoked}
@@ -76,8 +66,7 @@ std::vector<RevocationState> check_revocation(const Survey& survey,
     if (std::ranges::count(rows, owner.id, &RevocationState::id) > 0 ||
         is_replica_set(survey, owner.id))
       continue;
-    const bool is_cut_off = is_revoked(survey, owner) ||
-                            (node != nullptr && has_revoked_credential(node->member, revoked));
+    const bool is_cut_off = is_revoked(survey, owner) || (node != nullptr && node->member.revoked);
     rows.push_back(is_cut_off
                        ? RevocationState{owner.id, owner.name, Kind::kRevoked}
                        : RevocationState{owner.id, owner.name, Kind::kOffline, "is offline"});

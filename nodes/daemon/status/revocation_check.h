@@ -15,7 +15,6 @@ struct RevocationState {
   enum class Kind : std::uint8_t {
     kConfirmed,  // The node refuses the credential, and has saved the revocation.
     kRevoked,    // The node itself has a revoked credential.
-    kTooOld,     // The node has a credential, but release 0.3 does not report its revocations.
     kOtherKey,   // The node has a credential of the same name, which is not revoked.
     kNoStores,   // The node that was asked cannot list the stores that are offline.
     kLacking,

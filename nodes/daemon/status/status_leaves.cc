@@ -7,7 +7,6 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/daemon/status/status_troubles.h"
 
 namespace headrace::status {
@@ -15,15 +14,6 @@ namespace {
 
 std::string count_of_leaves(std::size_t count) {
   return std::to_string(count) + (count == 1 ? " leaf" : " leaves");
-}
-
-Trouble outdated_store(const Member& store, std::size_t leaves, const Criteria& criteria) {
-  return {"leaf.unserved",
-          Severity::kWarning,
-          store.name,
-          store.name + " runs release " + store.version + ", which serves no leaves, so its jobs " +
-              "do not run on " + count_of_leaves(leaves) + ". Upgrade " + store.name + '.',
-          {{"To see the releases", "headrace members" + node_option(criteria)}}};
 }
 
 Trouble unreached_store(const Member& store, const std::vector<const Member*>& leaves) {
@@ -70,10 +60,6 @@ std::vector<Trouble> find_unserved_leaves(const Survey& survey, const Criteria& 
   for (const SurveyedNode& node : survey.nodes) {
     const Member& store = node.member;
     if (!store.has_store || !is_live(store)) continue;
-    if (is_known_to_lack(store.protocol_level, Feature::kLeaves)) {
-      troubles.push_back(outdated_store(store, running.size(), criteria));
-      continue;
-    }
     std::vector<const Member*> leaves;
     for (const auto& [id, since] : node.absent_leaves) {
       const auto leaf = running.find(id);

@@ -3,15 +3,13 @@
 #include <algorithm>
 
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/daemon/status/status_troubles.h"
 
 namespace headrace::status {
 namespace {
 
 bool runs_without_systemd(const Member& member) {
-  return supports(member.protocol_level, Feature::kReplacedStores) &&
-         !member.tags.contains(std::string(kServiceTag));
+  return !member.version.empty() && !member.tags.contains(std::string(kServiceTag));
 }
 
 // If the subject is no store, or is no member any more, the other stores stand for it.

@@ -4,7 +4,6 @@
 #include <set>
 
 #include "core/base/shell_word.h"
-#include "core/base/text.h"
 #include "core/peer/stalls.h"
 #include "core/rows/hosts.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -163,23 +162,6 @@ Trouble unchecked_store(const Criteria& criteria, const Member& member) {
           {{"To check again", "headrace status" + node_option(criteria)}}};
 }
 
-void note_unknown_progress(const Survey& survey, const Criteria& criteria, Status& status) {
-  std::vector<std::string> names;
-  for (const SurveyedNode& node : survey.nodes) {
-    const bool has_work = node.member.has_store || (node.report && !node.report->consumers.empty());
-    if (has_work && is_live(node.member) && !node.silent && !node.progress)
-      names.push_back(display_name(node.member));
-  }
-  if (names.empty()) return;
-  const auto others = names.size() > 1 ? " and " + count_of(names.size() - 1, "other node") : "";
-  status.notes.push_back({"progress.unknown",
-                          Severity::kOk,
-                          names.front(),
-                          "It is not known whether the work of " + names.front() + others +
-                              " moves, because release 0.3 and older do not report their progress.",
-                          {{"To see the releases", "headrace members" + node_option(criteria)}}});
-}
-
 }  // namespace
 
 void add_stalls(const Survey& survey, const Criteria& criteria, Status& status) {
@@ -207,7 +189,6 @@ void add_stalls(const Survey& survey, const Criteria& criteria, Status& status) 
     });
     status.troubles.push_back(std::move(trouble));
   }
-  note_unknown_progress(survey, criteria, status);
 }
 
 }  // namespace headrace::status

@@ -6,7 +6,7 @@
 namespace headrace::status {
 
 // Appends a trouble for each stall that the troubles in `status` do not explain already, and for
-// each store whose disk could not be checked. Also appends a note about the nodes that do not report their progress.
+// each store whose disk could not be checked.
 void add_stalls(const Survey& survey, const Criteria& criteria, Status& status);
 
 }  // namespace headrace::status

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/schedules.h"
 #include "nodes/control/member_survey.h"
@@ -20,12 +19,16 @@ using ViewPart = call::ViewQueues::Part;
 // Limits the second question to an owner, whose answer can hold 1,000 topics for each queue.
 constexpr std::size_t kDetailedQueues = 16;
 
+// A member whose advert has not arrived is still joining, so it may be unreachable for a moment.
+bool shows_silence(const Member& member, const Error& error) {
+  return error.code == Code::kTimeout || !member.version.empty();
+}
+
 void ask_for_report(FanOut& nodes, SurveyedNode& node) {
   const call::ReadReport call{node.member.id, call::ReadReport::Probe::kWrite};
   nodes.ask(node.member.id, call, [&node](const Result<Bytes>& body) {
     if (!body) {
-      node.silent |= body.error().code == Code::kTimeout ||
-                     supports(node.member.protocol_level, Feature::kStatusReports);
+      node.silent |= shows_silence(node.member, body.error());
     } else if (call::NodeReport report; call::from_bytes(*body, report)) {
       if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
       if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
@@ -34,17 +37,6 @@ void ask_for_report(FanOut& nodes, SurveyedNode& node) {
     } else {
       node.silent = true;
     }
-  });
-}
-
-void ask_for_dead_rows(FanOut& nodes, SurveyedNode& node) {
-  const auto level = node.member.protocol_level;
-  if (!supports(level, Feature::kMetrics) || supports(level, Feature::kJobHeaders)) return;
-  const NodeId& id = node.member.id;
-  nodes.ask(id, call::ReadMetrics{id}, [&node](const Result<std::vector<Metric>>& metrics) {
-    if (!metrics) return;
-    const auto dead = std::ranges::find(*metrics, "headrace_relay_rows_dead_total", &Metric::name);
-    if (dead != metrics->end()) node.dead_rows_of_old_relay = dead->value;
   });
 }
 
@@ -69,23 +61,11 @@ void ask_for_queues(FanOut& nodes, SurveyedNode& node) {
   const NodeId& id = node.member.id;
   nodes.ask(id, call::ViewQueues{ViewPart::kQueues, id}, [&](Result<QueueView> view) {
     if (!view) {
-      node.silent |= view.error().code == Code::kTimeout ||
-                     supports(node.member.protocol_level, Feature::kStatusReports);
+      node.silent |= shows_silence(node.member, view.error());
       return;
     }
     ask_for_details(nodes, id, node.queues.emplace(std::move(view->queues)));
   });
-}
-
-// A node of release 0.2 does not say which members have a store, so its list of owners must tell.
-void add_unlisted_stores(FanOut& nodes, Survey& survey) {
-  for (SurveyedNode& node : survey.nodes) {
-    Member& member = node.member;
-    if (member.has_store || std::ranges::count(survey.owners, member.id, &OwnerInfo::id) == 0)
-      continue;
-    member.has_store = true;
-    if (is_live(member)) ask_for_queues(nodes, node);
-  }
 }
 
 void read_schedules(const std::shared_ptr<CallTarget>& target, Millis timeout, Survey& survey) {
@@ -144,9 +124,7 @@ void add_leaves(FanOut& nodes, const control::MemberSurvey& all, Survey& survey)
       note_absent_leaves(node, list->second, all.members);
     if (i < known && (!node.member.leaf || is_live(node.member))) continue;
     node = surveyed_node(all.members[i]);
-    // A node of release 0.3 cannot pass a call on to a leaf.
-    if (is_live(node.member) && supports(all.members.front().protocol_level, Feature::kLeaves))
-      ask_for_report(nodes, node);
+    if (is_live(node.member)) ask_for_report(nodes, node);
   }
   nodes.wait();
 }
@@ -195,12 +173,10 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     known = std::move(view);
     survey.owners_known = known.has_value();
     survey.owners = known ? known->owners : owners_among(replicas.members);
-    add_unlisted_stores(nodes, survey);
   });
   for (SurveyedNode& node : survey.nodes) {
     if (!is_live(node.member)) continue;
     ask_for_report(nodes, node);
-    ask_for_dead_rows(nodes, node);
     if (node.member.has_store) ask_for_queues(nodes, node);
   }
   if (with_sets) control::ask_for_replica_views(nodes, replicas);

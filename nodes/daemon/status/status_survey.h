@@ -31,7 +31,7 @@ namespace headrace::status {
 struct SurveyedNode {
   Member member{};      // A revoked member counts as dead, even before membership has noticed.
   bool silent = false;  // The node counts as live, but did not answer.
-  // Empty for a node that is offline or silent, or that runs release 0.1 or 0.2.
+  // Empty for a node that is offline or has not answered.
   std::optional<call::NodeReport> report{};
   OutboxInfo outbox{};  // Decoded from the report.
   // The queues of an owner node that answered. Only a queue with unconsumed jobs, failed jobs or
@@ -42,8 +42,6 @@ struct SurveyedNode {
   // Set by await_syncs() for a store that has shown neither a sync nor a stall in time.
   bool sync_unconfirmed = false;
   std::optional<trust::SecurityReport> security{};  // Decoded from the report, if it has one.
-  // For a node that does not know the headers of jobs: the rows that its relays have marked DEAD.
-  std::uint64_t dead_rows_of_old_relay = 0;
   // For a store: the live leaves that it does not list as live, each with the time since which.
   std::map<NodeId, WallTime> absent_leaves{};
 };

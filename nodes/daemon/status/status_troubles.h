@@ -15,7 +15,6 @@ std::vector<Trouble> find_waiting_work(const Survey& survey, const std::vector<Q
                                        const Criteria& criteria);
 std::vector<Trouble> find_failing_workers(const Survey& survey, const Criteria& criteria);
 std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& criteria);
-std::vector<Trouble> find_outdated_relays(const Survey& survey, const Criteria& criteria);
 
 const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null if not a member.
 bool is_replica_set(const Survey& survey, const NodeId& id);

@@ -6,7 +6,6 @@
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/base/words.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/daemon/status/status_forward.h"
 #include "nodes/daemon/status/status_troubles.h"
 #include "nodes/daemon/status/status_workflows.h"
@@ -39,12 +38,10 @@ class WorkChecker final : Finder {
   using Work = call::WaitingWork;
 
   // The waits that have lasted for the limit by the node's clocks. Nothing if the age of the work
-  // must decide, because the node is too old, or the limit is finer than its clocks.
+  // must decide, because the node has not reported, or the limit is finer than its clocks.
   std::optional<std::vector<Work>> long_waits(const SurveyedNode& node, Work::Cause cause,
                                               const std::string& subject) const {
-    if (!node.progress || !supports(node.member.protocol_level, Feature::kTopicClocks) ||
-        criteria_.max_wait <= Millis{1'000})
-      return std::nullopt;
+    if (!node.progress || criteria_.max_wait <= Millis{1'000}) return std::nullopt;
     std::vector<Work> waits;
     std::ranges::copy_if(node.progress->waits, std::back_inserter(waits), [&](const Work& work) {
       return work.cause == cause && work.subject == fit_text(subject, Work::kSubjectBytes) &&

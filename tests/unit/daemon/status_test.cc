@@ -65,9 +65,8 @@ TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
   add_owner(survey, "a").security = trust::SecurityReport{{{"authority", {key}}}};
   add_owner(survey, "b").security = trust::SecurityReport{{{"authority", {key + 1}}}};
   add_owner(survey, "c").security = trust::SecurityReport{{{"authority", {key}}}, "disk full"};
-  add_owner(survey, "d").security.emplace();         // It has no credential.
-  add_owner(survey, "e").member.credential = "old";  // Release 0.3.
-  add_owner(survey, "k");                            // Release 0.3, without a credential.
+  add_owner(survey, "d").security.emplace();  // It has no credential.
+  add_owner(survey, "e").report.reset();      // It is still joining.
   const auto add_silent = [&](const std::string& name, const std::string& credential) {
     SurveyedNode& node = add_owner(survey, name);
     node = {node.member, true};
@@ -75,7 +74,7 @@ TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
     return &node.member;
   };
   add_silent("f", "other");
-  add_silent("g", "stolen");
+  add_silent("g", "stolen")->revoked = true;
   add_silent("h", "stolen")->key = "of a newer credential with that name";
   add_silent("i", "other")->state = "left";
   survey.owners.push_back(
@@ -83,23 +82,11 @@ TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
   std::string states;
   for (const auto& row : check_revocation(survey, {stolen}, false))
     states.append(to_string(row.kind)) += ' ';
-  CHECK(
-      states ==
-      "confirmed lacking not_saved lacking too_old silent revoked silent offline revoked lacking ");
+  CHECK(states ==
+        "confirmed lacking not_saved lacking silent silent revoked silent offline revoked ");
   CHECK(to_string(check_revocation(survey, {stolen}, true).at(7).kind) == "other_key");
   survey.owners_known = false;
   CHECK(to_string(check_revocation(survey, {stolen}, false).front().kind) == "no_stores");
-}
-
-TEST_CASE("A node that does not report its progress is a note, and neither well nor stalled") {
-  Survey survey;
-  add_owner(survey, "birch");
-  add_owner(survey, "anvil").progress.reset();
-  const Status status = assess(survey, {});
-  CHECK(status.severity == Severity::kOk);
-  REQUIRE(status.notes.size() == 1);
-  CHECK(status.notes.front().code == "progress.unknown");
-  CHECK(status.notes.front().subject == "anvil");
 }
 
 TEST_CASE("A stall is one trouble, and none if another trouble names its cause") {
@@ -213,7 +200,7 @@ TEST_CASE("A silent worker is a warning, and leaves the counts of its host unkno
   CHECK_FALSE(status.hosts.front().workers_known);
 }
 
-TEST_CASE("A node of an earlier release has unknown values and is no trouble") {
+TEST_CASE("A node that is still joining has unknown values and is no trouble") {
   Survey survey;
   add_owner(survey, "birch").report.reset();
   const Status status = assess(survey, {});
