@@ -318,7 +318,7 @@ TEST_CASE("Repeating a stop that was interrupted after the root stops the rest o
   const auto root = must(node.jobs().add_workflow(fan_in(3)));
   const control::Line ask{runtime::target_of(node), kLong};
   const call::ChangeJobs stop_root{node.id(), control::How::kStop, {must(root.info()).number}};
-  CHECK(must(ask(stop_root)).open_workflows == std::vector{root.id()});
+  CHECK(must(ask(stop_root)).stored_stops == std::vector{root.id()});
   REQUIRE(must(node.jobs().count({.state = JobState::kQueued})).count == 3);
 
   SECTION("By ID") { CHECK(must(node.jobs().stop(root.id()))); }
@@ -327,7 +327,6 @@ TEST_CASE("Repeating a stop that was interrupted after the root stops the rest o
     CHECK(must(node.jobs().remove_all({.state = JobState::kDelayed})).count == 0);
   }
   CHECK(must(node.jobs().count({.state = JobState::kStopped})).count == 4);
-  CHECK(eventually([&] { return must(ask(stop_root)).open_workflows.empty(); }));
 }
 
 TEST_CASE("An error handler runs once if its job does not succeed, and otherwise leaves no trace") {

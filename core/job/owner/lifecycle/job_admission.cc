@@ -315,7 +315,7 @@ Result<void> JobAdmission::check_workflows(AddRequest& add) const {
   if (!has_steps) return {};
   if (returned != (add.returned_to ? 1U : 0U))
     return fail(Code::kInvalid, "only a handler can return a workflow, and only one");
-  return check_workflows_ ? check_workflows_() : Result<void>{};
+  return {};
 }
 
 // Whether `job` is a new root that only the home of its queue can recognize as a duplicate.
@@ -330,7 +330,6 @@ bool JobAdmission::must_await_home(const AddRequest& add, const WorkflowStep& st
 // More copies than max_length could never be retried, so they need only an empty queue.
 Result<void> JobAdmission::check_copies(NewJob& copy, std::uint64_t count) {
   if (refusal_) return fail(*refusal_);
-  if (auto good = check_workflows_ ? check_workflows_() : Result<void>{}; !good) return good;
   apply_task(copy, *queues_.table());
   const Queue& queue = queues_.of(queues_.table()->of(copy.topic, copy.extras->queue));
   if (copy.step->wait) return takes_more(queue, 0, 0, 0);

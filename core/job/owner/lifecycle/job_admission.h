@@ -67,10 +67,6 @@ class JobAdmission final {
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
   void set_spare_bytes(std::uint64_t bytes) { spare_bytes_ = bytes; }  // See Store::spare_bytes().
   std::uint64_t spare_bytes() const { return spare_bytes_; }
-  // `check` may refuse each add that has a workflow.
-  void check_workflows_by(std::function<Result<void>()> check) {
-    check_workflows_ = std::move(check);
-  }
   // Whether the queue of `copy` would take `count` such jobs now.
   Result<void> check_copies(NewJob& copy, std::uint64_t count);
   // `inquire` returns null unless other owners must be asked. The answers come after it has returned.
@@ -132,7 +128,6 @@ class JobAdmission final {
   std::optional<Error> refusal_;
   std::uint64_t spare_bytes_ = UINT64_MAX;
   Inquire inquire_;
-  std::function<Result<void>()> check_workflows_;
 };
 
 }  // namespace headrace::job

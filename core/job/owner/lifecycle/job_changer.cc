@@ -28,19 +28,13 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
   const auto one = [this, how = call.how, kill_after = call.kill_after, kill_at, by, is_full_page](
                        Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
     if (is_full_page) storage_.workflows().facts().postpone_release(later, *job);
-    const bool ends_root =
-        how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), *job);
     const bool is_stored = store_stop(later, job, how, kill_after);
     if (is_stored) result.stored_stops.push_back(job->first_root());
     if (is_stored && how == How::kStop && job->holds_key() && !outgoing_.contains(job->number))
       return obey_stop(later, job, {}).map([] { return true; });
     // The stop follows a root that is on its way to another owner.
-    auto changed = is_stored && outgoing_.contains(job->number)
-                       ? true
-                       : change_one(later, job, how, kill_at, by);
-    if (changed && ends_root && (*changed || is_terminal(job->state)))
-      result.open_workflows.push_back(job->root());
-    return changed;
+    if (is_stored && outgoing_.contains(job->number)) return true;
+    return change_one(later, job, how, kill_at, by);
   };
   change_each(turn, call.numbers, call.how, one, std::move(done));
 }
