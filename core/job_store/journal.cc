@@ -4,7 +4,6 @@
 #include "core/call/fields.h"
 #include "core/job_store/mend.h"
 #include "core/job_store/rows.h"
-#include "core/store/meta.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -219,7 +218,6 @@ void Journal::put_standing(Turn& turn, const Job& job) {
   turn.batch(job.level);
   staged_.before_change(turn, job.number);
   if (job.damaged) turn.found_damage();
-  if (job.in_workflow()) use_workflow_format(turn);
   Bytes& row = standings_[segment_of(job.number)];
   const auto before = row.size();
   if (row.empty()) {
@@ -240,11 +238,6 @@ void Journal::put_lane(Turn& turn, LaneNumber lane, const LaneName& name) {
 }
 
 void Journal::erase_lane(Turn& turn, LaneNumber lane) { ahead(turn, 0).erase(keys::lane(lane)); }
-
-void Journal::use_workflow_format(Turn& turn) {
-  if (!std::exchange(has_workflow_format_, true))
-    meta::set_format_version(ahead(turn, 0), meta::kWorkflowFormat);
-}
 
 void Journal::cut(Turn& turn) {
   if (standing_bytes_ + closing_.bytes() >= kCollectedBytes) flush(turn);

@@ -64,8 +64,6 @@ class Journal final {
   // Call after the flush() that has written the end of the lane's last job.
   static void erase_lane(Turn& turn, LaneNumber lane);
 
-  // Raises the format of the store. Call this before a row of a workflow is written.
-  void use_workflow_format(Turn& turn);
   // Makes this turn have a commit, even if nothing changes.
   void touch() { touched_ = true; }
   // Marks a point at which a batch may end.
@@ -96,7 +94,6 @@ class Journal final {
   std::uint64_t whole_below_ = 0;  // At the opening, rows from this job number on had no standings.
   StoreClock::Reading written_;
   bool touched_ = false;
-  bool has_workflow_format_ = false;
 
   StagedRows staged_;
   ContentsWriter contents_;

@@ -6,7 +6,6 @@
 
 #include "core/job_store/journal.h"
 #include "core/job_store/rows.h"
-#include "core/store/meta.h"
 #include "core/store/quarantine.h"
 #include "headrace/limits/node.h"
 
@@ -134,7 +133,6 @@ class CopyMender final {
       ++counts_.lost;
       return false;
     }
-    has_workflows_ |= job.in_workflow();
     if (job.foreign_id) put_number(batch(), keys::job_id(job.id), job.number);
     if (is_terminal(job.state)) {
       ++counts_.ended;
@@ -160,17 +158,14 @@ class CopyMender final {
     });
   }
 
-  // Only an outcome leads to its large result, so nothing else would erase that row. The row with
-  // the format may be lost or outdated, and an older release would then run the parents early.
+  // Only an outcome leads to its large result, so nothing else would erase that row.
   void mend_workflows() {
     using enum keys::Space;
-    walk(kPartOutcome, [&](BytesView, BytesView) { has_workflows_ = true; });
     walk(kPartResult, [&](BytesView key, BytesView sealed) {
       const auto outcome = rows_.get(static_cast<char>(kPartOutcome) + Bytes(key.substr(1)));
       if (!outcome) good_ = fail(outcome.error());
       if (outcome && !*outcome) quarantine(batch(), key, sealed, "its outcome is lost");
     });
-    if (has_workflows_) meta::set_format_version(batch(), meta::kWorkflowFormat);
   }
 
   // With an outdated header row, the next opening would mistake newer jobs for an incomplete add.
@@ -197,7 +192,6 @@ class CopyMender final {
   std::map<std::tuple<std::string, std::uint8_t, std::string, std::string>, LaneNumber> lanes_;
   std::uint64_t highest_ = 0;  // The highest job number or row serial.
   std::uint64_t next_job_ = 0;
-  bool has_workflows_ = false;
 };
 
 // Returns whether the copy has jobs of format 1. If it has, this restores a lost counter of format

@@ -31,17 +31,11 @@ Result<void> skip_views(Store& store, double share) {
   if (!snapshot) return fail(snapshot.error());
   const auto last = last_view(**snapshot);
   if (!last) return fail(last.error());
-  const auto counter = (*snapshot)->get(keys::format1::job_numbers());
-  if (!counter) return fail(counter.error());
   const auto least = (kSkipsEnd - std::min(*last, kSkipsEnd)) / 1024;
   const auto view =
       *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
   WriteBatch batch;
-  if (*counter) {  // Format 1: the release that wrote the store may open it again.
-    put_number(batch, keys::format1::job_numbers(), view << Numbering::kBits);
-  } else {
-    put_number(batch, keys::view(view), 0);
-  }
+  put_number(batch, keys::view(view), 0);
   return store.write(batch, true);
 }
 

@@ -90,14 +90,13 @@ class Upgrade final {
       if (!read) return read;
     }
     if (const auto disk = store_.stats(); disk && disk->free_bytes < bytes) {
-      return fail(Code::kFull, "upgrading the store to format 2 needs " +
+      return fail(Code::kFull, "upgrading the store from format 1 needs " +
                                    std::to_string((bytes >> 20) + 1) +
                                    " MiB of free disk space: free some space and start again");
     }
     if (jobs > 0) {
       note_(LogCode::warning("store.upgrading"),
-            "upgrading " + std::to_string(jobs) +
-                " jobs to store format 2; release 0.1 cannot open this store afterwards");
+            "upgrading " + std::to_string(jobs) + " jobs from store format 1");
     }
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     return journal_.open(turn_, snapshot, node, {[](auto...) {}, [](const auto&) {}});

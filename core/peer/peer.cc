@@ -51,10 +51,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     is_new = *last == 0;
     stored_set_ = read_used_set(*store);
     turn_ = Turn(now, *last);
-    const auto format = meta::format_version(*store);
-    if (!format) return fail(format.error());
-    meta::set_format_version(turn_.batch(Level::kDisk),
-                             std::max(format->value_or(0), meta::kFormatVersion));
+    meta::touch(turn_.batch(Level::kDisk));
     gate_.hold_until_synced(turn_.commit());
     auto engine = std::make_unique<StoreEngine>(node_, router_, intake_);
     if (auto opened = engine->open(*store); !opened) return opened;

@@ -126,15 +126,16 @@ Result<void> LevelDbStore::open_database() {
 }
 
 Result<void> LevelDbStore::check_format() {
-  auto format = meta::kFormatVersion;  // an older one is raised by who changes the rows
+  // An older format stays: a backup must keep it, and a replica's row changes only through the log.
+  auto format = meta::kFormatVersion;
   {
     const auto now = snapshot();
     if (!now) return fail(now.error());
     const auto version = meta::format_version(**now);
     if (!version) return cannot_open(directory_, version.error().message, version.error().reason);
-    if (version->value_or(0) > meta::kNewestFormat) {
+    if (version->value_or(0) > meta::kFormatVersion) {
       return cannot_open(directory_, "its format " + std::to_string(**version) + " is newer than " +
-                                         std::to_string(meta::kNewestFormat) +
+                                         std::to_string(meta::kFormatVersion) +
                                          ", the newest this program knows; use a newer Headrace");
     }
     format = version->value_or(format);

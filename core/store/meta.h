@@ -16,11 +16,9 @@
 
 namespace headrace::meta {
 
-// Of the whole layout on disk. Raised when an older program would misread a store.
-inline constexpr std::uint64_t kFormatVersion = 2;
-// A store gets this format with its first workflow, so that other stores still open in release 0.3.
-inline constexpr std::uint64_t kWorkflowFormat = 3;
-inline constexpr std::uint64_t kNewestFormat = kWorkflowFormat;
+// Of the whole layout on disk. Raised when an older program would misread a store. A node reads all
+// earlier formats, and writes this one with each incarnation.
+inline constexpr std::uint64_t kFormatVersion = 4;
 
 Result<std::optional<std::uint64_t>> format_version(const Snapshot& snapshot);
 void set_format_version(WriteBatch& batch, std::uint64_t version);

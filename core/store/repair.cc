@@ -30,15 +30,16 @@ bool lies_in(const std::filesystem::path& inner, const std::filesystem::path& ou
   return !way.empty() && *way.begin() != "..";
 }
 
-Result<void> keep_format(Store& copy, WriteBatch& batch) {
+// The row that was found may be older than other rows, so the copy always gets the current format.
+Result<void> raise_format(Store& copy, WriteBatch& batch) {
   const auto format =
       copy.snapshot().and_then([](const auto& rows) { return meta::format_version(*rows); });
   if (!format) return fail(format.error());
-  if (format->value_or(0) > meta::kNewestFormat) {
+  if (format->value_or(0) > meta::kFormatVersion) {
     return fail(Code::kStore, "the store has format " + std::to_string(**format) +
                                   ", which this program does not know; use a newer Headrace");
   }
-  meta::set_format_version(batch, format->value_or(meta::kFormatVersion));
+  meta::set_format_version(batch, meta::kFormatVersion);
   return copy.write(batch, true);
 }
 
@@ -55,7 +56,7 @@ Result<Survey> copy_rows(const std::filesystem::path& data, Store& copy) {
   });
   if (!found) return found;
   if (auto written = flush(); !written) return fail(written.error());
-  if (auto kept = keep_format(copy, batch); !kept) return fail(kept.error());
+  if (auto raised = raise_format(copy, batch); !raised) return fail(raised.error());
   return found;
 }
 

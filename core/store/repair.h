@@ -36,7 +36,8 @@ struct Repaired {
 using SettleCopy = std::function<Result<void>(Store& copy, bool was_sound)>;
 
 // Creates the directory `target` as back_up() does, with the unreadable rows in quarantine.
-// `settle` makes the other rows consistent. A store of a newer format is refused.
+// `settle` makes the other rows consistent. The copy has the current format, and a store of a newer
+// format is refused.
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
                         bool with_identity, const SettleCopy& settle, const AddToCopy& add = {});
 

@@ -15,6 +15,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "core/store/keys.h"
 #include "core/store/meta.h"
 #include "core/trust/authority.h"
 #include "headrace/limits/events.h"
@@ -145,7 +146,8 @@ Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
   // A start that has failed, for example at a taken port, leaves a store without commits. Format 1 has no count of commits.
-  setup_.is_new_store = meta::commits(**snapshot).value_or(1) == 0 && meta::format_version(**snapshot).value_or(1U) != 1U;
+  setup_.is_new_store = meta::commits(**snapshot).value_or(1) == 0 &&
+                        !(*snapshot)->get(keys::format1::job_numbers()).value_or(Bytes{});
   std::string& name = setup_.options.name;
   if (!name.empty()) {
     meta::set_given_name(name_row, name);

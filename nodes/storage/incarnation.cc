@@ -20,6 +20,7 @@ Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation ab
   if (!last) return last;
   const auto incarnation = meta::next_incarnation(std::max(*last, above), now);
   meta::set_last_incarnation(batch, incarnation);
+  meta::set_format_version(batch, meta::kFormatVersion);
   if (auto written = store.write(batch, true); !written) return fail(written.error());
   return incarnation;
 }

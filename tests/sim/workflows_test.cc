@@ -97,10 +97,5 @@ TEST_CASE("a duplicate workflow that no home recognizes is caught") {
   CHECK(caught("workflows-homes", Plant::kForgetsScope, Check::kOneOutcome));
 }
 
-TEST_CASE("a store whose format does not say whether it has had a workflow is caught") {
-  CHECK(caught("steady", Plant::kRaisesFormat, Check::kStoreFormat));
-  CHECK(caught("workflows", Plant::kLowersFormat, Check::kStoreFormat));
-}
-
 }  // namespace
 }  // namespace headrace::sim

@@ -5,7 +5,6 @@
 #include "core/job/owner/job_owner.h"
 #include "headrace/limits/fields.h"
 #include "tools/sim/checks/leaf_views.h"
-#include "tools/sim/checks/store_format.h"
 #include "tools/sim/clients/client_programs.h"
 #include "tools/sim/workloads/durable_programs.h"
 #include "tools/sim/replica_set/replica_set.h"
@@ -342,7 +341,6 @@ void World::finish() {
   }
   if (lookups_to_repeat_ > 0) ledger_.broken(Check::kAnswers, "a store fails each look at a job");
   ledger_.final_rows();
-  for (const auto& one : machines_) check_store_format(ledger_, *one, scenario_.workflows > 0);
 }
 
 Report World::report() const {

@@ -25,19 +25,13 @@ def original(tmp_path_factory):
     return data, root
 
 
-def test_check_and_dump_name_the_outcomes_and_the_format(original):
+def test_check_and_dump_name_the_outcomes(original):
     data, _ = original
     text = run("store", "check", data).stdout
     assert "outcomes of parts" in text and "large results of parts" in text
-    assert "note: the store has format 3" in text and text.endswith("is sound\n")
+    assert "note:" not in text and text.endswith("is sound\n")
     spaces = [line[0] for line in run("store", "dump", data).stdout.splitlines()]
     assert (spaces.count("W"), spaces.count("w")) == (2, 1)
-
-
-def test_a_store_without_workflows_has_no_note_about_its_format(tmp_path):
-    with headrace.Node(data=tmp_path) as node:
-        node.jobs.add("plain")
-    assert store("check", tmp_path)["notes"] == []
 
 
 def test_the_list_of_a_stopped_store_counts_the_finished_parts(original):
@@ -53,7 +47,6 @@ def test_a_workflow_goes_on_in_a_restored_copy(original, tmp_path, command):
     store("restore", tmp_path / "copy", "--data", tmp_path / "restored")
     checked = store("check", tmp_path / "restored")
     assert [checked["spaces"][space]["rows"] for space in "Ww"] == [2, 1]
-    assert any("format 3" in note for note in checked["notes"])
     ran = []
     with headrace.Node(data=tmp_path / "restored", moved=True) as node:
         node.consume("*", lambda job: ran.append(job.topic))

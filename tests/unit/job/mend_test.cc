@@ -1,9 +1,7 @@
 // Jobs of whose rows some are unreadable, missing or old.
 #include "core/job_store/mend.h"
 
-#include "core/call/workflow/item.h"
 #include "core/job_store/outcome_rows.h"
-#include "core/store/meta.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {
@@ -71,25 +69,6 @@ TEST_CASE("Whichever rows are missing or old, the jobs of a mended copy run wher
   CHECK_FALSE(topics.contains(w.add(spec())));
 }
 
-TEST_CASE("A mended copy has format 3 only if it has a job of a workflow") {
-  const bool has_workflow = GENERATE(false, true);
-  OwnerWorld w;
-  std::vector<NewJob> jobs{spec()};
-  if (has_workflow) {
-    Bytes item;
-    REQUIRE(append_workflow(item, {{"root"}, {Workflow{{"part"}}}}, WorkflowOrigin::kAdded));
-    REQUIRE(read_workflow(item, jobs));
-  }
-  w.add_many(jobs);
-  MemoryStore copy;
-  WriteBatch batch;
-  for (const auto& [key, value] : every_row(w.store)) batch.put(key, value);
-  meta::set_format_version(batch, 2);
-  REQUIRE(copy.write(batch, true));
-  CHECK(mend_copy(copy).value().unfinished == jobs.size());
-  CHECK(meta::format_version(*copy.snapshot().value()).value() == (has_workflow ? 3U : 2U));
-}
-
 TEST_CASE("The large result of a part goes to quarantine if its outcome is lost") {
   MemoryStore copy;
   WriteBatch batch;
@@ -102,7 +81,6 @@ TEST_CASE("The large result of a part goes to quarantine if its outcome is lost"
   std::map<char, int> rows;
   for (const auto& [row, value] : every_row(copy)) ++rows[row.front()];
   CHECK(std::tuple(rows['W'], rows['w'], rows['q']) == std::tuple(1, 1, 1));
-  CHECK(meta::format_version(*copy.snapshot().value()).value() == 3U);
 }
 
 }  // namespace headrace::job

@@ -300,7 +300,7 @@ TEST_CASE(
       whole = upgrade(first, world.self, world.now, [](LogCode, const auto&) {}).has_value();
       REQUIRE(upgrade(world.store, world.self, world.now, [](LogCode, const auto&) {}));
     });
-    CHECK(meta::format_version(*w.store.snapshot().value()).value() == 2);
+    CHECK(meta::format_version(*w.store.snapshot().value()).value() == 4);
     for (std::uint64_t n = 1; n <= 300; ++n) {
       const auto info = w.info(old_job(w, n).id).value();
       REQUIRE((info.state == kStates[n % 5] && info.errors == std::vector<std::string>{"once"}));

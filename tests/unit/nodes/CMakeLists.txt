@@ -1,5 +1,5 @@
 headrace_test(unit_nodes LABELS ci
-  SOURCES commit_thread_test.cc discovery_test.cc event_clock_test.cc identity_test.cc inbox_test.cc lead_test.cc links_test.cc member_news_test.cc notes_test.cc
+  SOURCES commit_thread_test.cc discovery_test.cc event_clock_test.cc format_test.cc identity_test.cc inbox_test.cc lead_test.cc links_test.cc member_news_test.cc notes_test.cc
           late_start_test.cc ../peer/peer_world.cc protection_test.cc read_thread_test.cc replica_moves_test.cc setup_test.cc supervisor_test.cc trust_files_test.cc verifier_test.cc workers_test.cc
   ALONE notes_test.cc
   LIBRARIES headrace::node leveldb::leveldb)

@@ -233,12 +233,12 @@ TEST_CASE("rows outside a damaged block are still read") {
 TEST_CASE("a store of a newer format is refused by name of both versions") {
   const test::TempDir directory;
   WriteBatch batch;
-  meta::set_format_version(batch, meta::kNewestFormat + 1);
+  meta::set_format_version(batch, meta::kFormatVersion + 1);
   REQUIRE(test::open_store(directory.path())->write(batch, true));
   const auto opened = LevelDbStore::open(directory.path(), test::roomy());
   REQUIRE_FALSE(opened);
   CHECK(opened.error().code == Code::kStore);
-  for (const auto version : {meta::kNewestFormat, meta::kNewestFormat + 1}) {
+  for (const auto version : {meta::kFormatVersion, meta::kFormatVersion + 1}) {
     CHECK(opened.error().message.find(" " + std::to_string(version)) != std::string::npos);
   }
 }

@@ -103,10 +103,20 @@ TEST_CASE("a repair puts rows with a wrong seal into quarantine, and refuses a n
   CHECK(get(*open_store(other.path() / "new"), "q" + key).value().ends_with("not a record"));
 
   WriteBatch batch;
-  meta::set_format_version(batch, meta::kNewestFormat + 1);
+  meta::set_format_version(batch, meta::kFormatVersion + 1);
   REQUIRE(open_store(directory.path())->write(batch, true));
   CHECK_FALSE(repaired(directory.path(), other.path() / "newer"));
   CHECK(files_in(other.path()) == std::set<std::string>{"new"});
+}
+
+TEST_CASE("a repaired copy has the current format, whichever format the original states") {
+  const TempDir directory, other;
+  WriteBatch batch;
+  meta::set_format_version(batch, GENERATE(1U, 2U, 3U));
+  REQUIRE(open_store(directory.path())->write(batch, true));
+  REQUIRE(repaired(directory.path(), other.path() / "new"));
+  const auto copy = open_store(other.path() / "new");
+  CHECK(meta::format_version(*copy->snapshot().value()).value() == 4U);
 }
 
 }  // namespace headrace::test

@@ -110,7 +110,7 @@ void print_survey(const Survey& found) {
   print_findings(std::cout, found);
 }
 
-// Like survey(), with a note if some releases cannot open the store.
+// Like survey(), with a note if this release cannot open the store.
 Result<Survey> survey_with_format(const std::filesystem::path& data) {
   MemoryStore format_row;
   auto found = survey(data, [&](BytesView key, BytesView value) -> Result<void> {
@@ -122,11 +122,9 @@ Result<Survey> survey_with_format(const std::filesystem::path& data) {
   const auto read =
       format_row.snapshot().and_then([](const auto& rows) { return meta::format_version(*rows); });
   const auto format = read ? read->value_or(0) : 0;  // The survey reports an unreadable row.
-  if (!found || format < meta::kWorkflowFormat) return found;
+  if (!found || format <= meta::kFormatVersion) return found;
   found->files.notes.push_back("the store has format " + std::to_string(format) +
-                               (format > meta::kNewestFormat
-                                    ? ", which only a newer release can open"
-                                    : " for workflows, which release 0.3 cannot open"));
+                               ", which only a newer release can open");
   return found;
 }
 

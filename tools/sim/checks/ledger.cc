@@ -63,7 +63,6 @@ const char* name_of(Check check) {
                                                               "every workflow finishes",
                                                               "no parent is reported as stuck",
                                                               "no outcome is left behind",
-                                                              "only workflows raise the store's format",
                                                               "stores and leaves see each other",
                                                               "a farm works again after a failover",
                                                               "each worker gets jobs again",

@@ -68,7 +68,6 @@ enum class Check : unsigned {
   kWorkflowsFinish,
   kNotStuck,        // No parent is reported as stuck, because no simulated owner loses its disk.
   kOutcomesErased,  // See outcome_ledger.h.
-  kStoreFormat,     // See store_format.h.
   kLeafViews,       // See leaf_views.h.
   kFarmResumes,     // Every leaf of a farm runs a job within 15 s after the primary has failed.
   kEachWorkerWorks,  // After the faults, each running consumer gets a job of each store.

@@ -20,7 +20,6 @@ bool is_required(const Scenario& s, Check check) {
     case kProtocol:
     case kInvariants:
     case kStalls:
-    case kStoreFormat:
     case kEachWorkerWorks: return true;
     case kNeedlessRuns: return s.exact;
     case kRecordsAgree: return s.changes > 0 || s.schedules > 0 || s.publishes > 0;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/store/keys.h"
-#include "core/store/meta.h"
 
 namespace headrace::sim {
 namespace {
@@ -31,10 +30,6 @@ void DiskThreads::submit(Commit commit) {
     context_.input([n = commit.number](Peer& peer, const Now& at) { peer.on_commit(at, n, n); });
   }
   if (world_.plant == Plant::kKeepsOutcomes) commit.batch = without_erased_outcomes(commit.batch);
-  if (world_.plant == Plant::kRaisesFormat)
-    meta::set_format_version(commit.batch, meta::kWorkflowFormat);
-  if (world_.plant == Plant::kLowersFormat)
-    meta::set_format_version(commit.batch, meta::kFormatVersion);
   // A replica set would give up a sound replica.
   if (commit.damage) {
     world_.ledger.broken(Check::kWhole, context_.name + " finds damage in a sound store");

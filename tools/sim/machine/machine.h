@@ -88,8 +88,6 @@ enum class Plant : std::uint8_t {
   kMisdirectsOutcomes,    // Outcomes reach another owner under a wrong wait key.
   kKeepsOutcomes,         // The disk does not erase outcomes.
   kMisdirectsStops,       // Facts reach another owner under a wrong root.
-  kRaisesFormat,          // Each commit writes the format of a store with workflows.
-  kLowersFormat,          // Each commit writes the format of a store without workflows.
   kBlocksLeafData,        // No leaf can open a data connection.
   kEchoesLeaves,          // A leaf stops without a farewell, and its last frames arrive again and again.
   kDialsSlowly,           // Once jobs run, a leaf needs 15 s to open a connection.

@@ -117,7 +117,7 @@ void WorkflowTable::declare_consequences(Turn& turn, const Job& job) {
 }
 
 void WorkflowTable::on_duplicate(Turn& turn, Job& root) {
-  if (root.add().is_zero() || root.link->copy > 0 || !facts_.conditions.stores_facts) return;
+  if (root.add().is_zero() || root.link->copy > 0) return;
   root.extended.edit().stop_cause = FactKind::kDuplicate;
   if (root.wait) facts_.declare(turn, facts_.fact_about(root, FactKind::kDuplicate));
   if (root.link->error_key.is_zero()) return;
@@ -260,7 +260,6 @@ void WorkflowTable::leave_parts(const Job& job) {
 void WorkflowTable::merge(Turn& turn, const JobId& key, const PartOutcome& outcome) {
   Entry& entry = entries_[key];
   if (entry.unwanted || entry.outcomes.rank_of(outcome.index) >= outcome.rank()) return;
-  journal_.use_workflow_format(turn);
   note_outcome(entry, outcome, put_outcome_rows(rows_, key, outcome));
   journal_.attach(rows_);
   rows_.clear();
