@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(headrace VERSION 0.6.0 DESCRIPTION "Peer-to-peer messaging and durable jobs over ZeroMQ" LANGUAGES NONE)
+project(headrace VERSION 0.7.0 DESCRIPTION "Peer-to-peer messaging and durable jobs over ZeroMQ" LANGUAGES NONE)
 
 # `pip install .` makes the Python module and the programs headrace and headrace-bench, and nothing else.
 option(HEADRACE_PYTHON "Build the Python module instead of the tests" OFF)

@@ -7,4 +7,4 @@
 package headrace
 
 // Version is the release of Headrace that this module belongs to.
-const Version = "0.6.0"
+const Version = "0.7.0"

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>headrace</groupId>
   <artifactId>headrace</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <description>Adds and runs Headrace jobs through the HTTP gateway</description>
   <licenses>
     <license>

@@ -1,3 +1,3 @@
 #include "headrace/version.h"
 
-const char headrace_0_6_0 = 0;
+const char headrace_0_7_0 = 0;

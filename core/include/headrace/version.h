@@ -4,13 +4,13 @@
 #pragma once
 
 extern "C" {
-extern const char headrace_0_6_0;
+extern const char headrace_0_7_0;
 }
 
 namespace headrace {
 
-inline constexpr const char* kLibraryVersion = "0.6.0";
+inline constexpr const char* kLibraryVersion = "0.7.0";
 
-[[gnu::used]] inline const char* const kLibraryOfThisVersion = &headrace_0_6_0;
+[[gnu::used]] inline const char* const kLibraryOfThisVersion = &headrace_0_7_0;
 
 }  // namespace headrace
