@@ -85,8 +85,8 @@ headrace_install_libraries(headraceTargets shared headrace core transport nodes)
 target_link_libraries(headrace_shared PRIVATE
   PkgConfig::libzmq PkgConfig::libsodium PkgConfig::absl_time leveldb::leveldb ZLIB::ZLIB Threads::Threads)
 target_include_directories(headrace_shared INTERFACE
-  "$<BUILD_INTERFACE:${HEADRACE_INCLUDES};${PROJECT_BINARY_DIR}/old_names/${HEADRACE_OLD_NAMES}>"
-  $<INSTALL_INTERFACE:include> $<INSTALL_INTERFACE:include/${HEADRACE_OLD_NAMES}>)
+  "$<BUILD_INTERFACE:${HEADRACE_INCLUDES}>"
+  $<INSTALL_INTERFACE:include>)
 target_compile_features(headrace_shared INTERFACE cxx_std_20)
 if(TARGET headrace::database)
   headrace_install_libraries(headraceDatabase database_shared headrace-database nodes/database)

@@ -1,10 +1,7 @@
-// Includes through both spellings that an installed tree allows, and links.
-#include <headrace/core/base/time.h>
-#include <headrace/core/topic/topic.h>
+// Uses only the library core.
+#include <headrace/error.h>
+#include <headrace/time.h>
 #include <headrace/topic.h>
-
-#include "core/base/error.h"  // of release 0.1
-#include "core/topic/topic_pattern.h"
 
 int main() {
   auto time = headrace::parse_rfc3339("2026-11-30T12:00:00Z");

@@ -1,4 +1,3 @@
-#include <headrace/core/base/time.h>
 #include <headrace/node.h>
 
 headrace::Result<headrace::Node> open_node() { return headrace::Node::open({.name = "within"}); }
