@@ -137,8 +137,6 @@ std::optional<WallTime> Directory::fresh_at() const {
   return WallTime{Micros{static_cast<Micros::rep>(coding::little_endian(opened->body))}};
 }
 
-bool Directory::notes_freshness() const { return is_there(freshness_file()).value_or(true); }
-
 Result<void> Directory::discard_staging() const {
   auto unfinished = staging();
   unfinished += ".unfinished";  // Of a repair.

@@ -41,8 +41,6 @@ class Directory final {
   // `time`, the function only creates the file.
   void note_fresh_at(std::optional<WallTime> time) const;
   std::optional<WallTime> fresh_at() const;
-  // False for a replica that only release 0.3 has opened.
-  bool notes_freshness() const;
 
   Result<void> discard_staging() const;
   // Replaces the replica by the staging directory, which is complete and synced. With `keep`, the

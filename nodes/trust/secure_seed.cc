@@ -108,7 +108,7 @@ FollowedSeed follow_secure_seed(NodeOptions& options) {
     return {.warning =
                 Note{LogCode::warning("security.seed_refused"), seed->greeting.error().message}};
   }
-  // A mode of a later release counts as the strictest one.
+  // An unknown mode counts as the strictest one.
   const auto mode = trust::mode_named(seed->greeting->security).value_or(trust::Mode::kSecure);
   if (!trust::listens_securely(mode)) return {};
   if (is_remote && !options.listen.empty()) {

@@ -164,13 +164,7 @@ std::string Options::message_of(const po::error& error) const {
 void Options::store(const Arguments& arguments) {
   auto all = declared();
   all.add(hidden_);
-  for (const auto& [alias, name] : aliases_) {
-    if (all.find(name, false).semantic()->max_tokens() == 0) {
-      all.add_options()(alias.c_str(), "");
-    } else {
-      all.add_options()(alias.c_str(), po::value<std::string>());
-    }
-  }
+  for (const auto& [alias, name] : aliases_) all.add_options()(alias.c_str(), "");
   const auto style = po::command_line_style::unix_style ^ po::command_line_style::allow_guessing;
   auto parsed =
       po::command_line_parser(arguments).options(all).positional(positions_).style(style).run();

@@ -33,7 +33,7 @@ class Options final {
   po::options_description_easy_init group(const std::string& title);
   // Adds a command line to the end of the help, which wraps the line.
   void example(std::string line) { examples_.push_back(std::move(line)); }
-  // Accepts --ALIAS for the option --NAME. The help does not list the alias.
+  // Accepts --ALIAS for the flag --NAME. The help does not list the alias.
   void alias(const std::string& alias, const std::string& name) { aliases_[alias] = name; }
   // Declares --wide, for a command that prints a Table.
   void prints_table();

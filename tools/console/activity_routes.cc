@@ -10,7 +10,6 @@
 
 #include "core/call/activity_calls.h"
 #include "core/call/event_row.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/limits/console.h"
 #include "tools/console/member_answers.h"
 #include "tools/console/routes.h"
@@ -114,7 +113,6 @@ std::set<NodeId> detailed_leaves(const status::Survey& survey, std::string host)
 Result<Json> answer_cluster(const Request& request) {
   const auto survey = request.survey().value();
   auto asked = activity_fan_out(request);
-  // Nodes of release 0.2 answer this call too.
   std::map<NodeId, Json> windows;
   std::vector<const Member*> members;
   const auto leaves = detailed_leaves(*survey, request.text("host"));
@@ -126,7 +124,6 @@ Result<Json> answer_cluster(const Request& request) {
     }
     members.push_back(&node.member);
     if (!is_live(node.member) || node.silent) continue;
-    if (is_known_to_lack(node.member.protocol_level, Feature::kQueues)) continue;
     const call::ViewQueues call{call::ViewQueues::Part::kConsumers, node.member.id};
     asked.ask(node.member.id, call, [&](const Result<QueueView>& view) {
       if (view) windows[node.member.id] = consumer_windows_json(view->consumers);

@@ -14,34 +14,27 @@ namespace {
 
 using OutboxVerb = call::ChangeOutbox::How;
 
-// How to reach the outbox of one node.
-struct OutboxAddress {
-  NodeId at;
-  bool released;  // The node runs release 0.1 or 0.2.
-};
-
-Result<OutboxAddress> outbox_address(const status::Survey& survey,
-                                     const status::SurveyedNode& node) {
+// Fails if the outbox of the node cannot be reached.
+Result<NodeId> outbox_address(const status::SurveyedNode& node) {
   const Member& member = node.member;
   if (!member.has_store) {
     return fail(Code::kNoStore,
                 "node " + member.name + " has no data directory, so it stores no durable events");
   }
   if (!is_live(member)) return fail(Code::kUnreachable, "node " + member.name + " is offline");
-  if (node.silent) return fail(Code::kUnreachable, "node " + member.name + " does not answer");
-  // A node of release 0.1 or 0.2 accepts no address, but it can show its own outbox.
-  const bool released = !node.report;
-  return OutboxAddress{released && member.id == survey.asked ? NodeId{} : member.id, released};
+  if (node.silent || !node.report)
+    return fail(Code::kUnreachable, "node " + member.name + " does not answer");
+  return member.id;
 }
 
-Result<OutboxAddress> requested_outbox(const Request& request) {
+Result<NodeId> requested_outbox(const Request& request) {
   const auto name = request.required("node").value();
   const auto survey = request.survey().value();
   std::vector<Member> members;
   for (const auto& node : survey->nodes) members.push_back(node.member);
   const NodeId id = find_member(members, name).value().id;
   const auto id_of = [](const status::SurveyedNode& node) { return node.member.id; };
-  return outbox_address(*survey, *std::ranges::find(survey->nodes, id, id_of));
+  return outbox_address(*std::ranges::find(survey->nodes, id, id_of));
 }
 
 // Row numbers and counts belong to one stream or inbox, so a plain NAME is refused.
@@ -57,11 +50,7 @@ Result<Json> list_outboxes(const Request& request) {
   std::vector<cli::NodeOutbox> all;
   for (const auto& node : survey->nodes) {
     if (!node.member.has_store) continue;
-    const auto read = [&](const OutboxAddress& address) -> Result<OutboxInfo> {
-      if (!address.released) return node.outbox;
-      return control::outbox_info({request.target(), request.timeout()}, address.at, {});
-    };
-    all.push_back({node.member, outbox_address(*survey, node).and_then(read)});
+    all.push_back({node.member, outbox_address(node).map([&](NodeId) { return node.outbox; })});
   }
   for (const OwnerInfo& owner : survey->owners) {
     const auto is_owner = [&](const cli::NodeOutbox& one) { return one.node.id == owner.id; };
@@ -89,7 +78,7 @@ Result<Json> list_outbox_rows(const Request& request) {
   filter.after = request.number("after", 0, 0, INT64_MAX).value();
   const auto limit = request.number("limit", 25, 1, limits::kConsoleOutboxRows).value();
   filter.limit = limit + 1;  // The extra row shows whether another page follows.
-  const auto at = requested_outbox(request).value().at;
+  const auto at = requested_outbox(request).value();
   auto rows = control::outbox_rows({request.target(), request.timeout()}, at, filter).value();
   const bool more = rows.size() > limit;
   if (more) rows.pop_back();
@@ -105,7 +94,7 @@ Result<Json> show_outbox_row(const Request& request) {
   RowFilter filter = requested_rows(request);
   filter.after = number - 1;
   filter.limit = 1;
-  const auto at = requested_outbox(request).value().at;
+  const auto at = requested_outbox(request).value();
   const control::Line ask{request.target(), kLongCallTimeout};
   auto rows = control::outbox_rows(ask, at, filter).value();
   const auto found = [&] { return !rows.empty() && rows.front().number == number; };
@@ -119,17 +108,6 @@ Result<Json> show_outbox_row(const Request& request) {
                                    std::to_string(number) + "; list its events again");
 }
 
-// A node of release 0.1 or 0.2 cannot stop at a count, so its dead letters are counted first.
-Result<void> check_dead_count(const control::Line& ask, const call::ChangeOutbox& change) {
-  const auto info = control::outbox_info(ask, change.at, change.destination).value();
-  std::uint64_t dead = 0;
-  for (const DestinationInfo& one : info.destinations) dead += one.dead;
-  if (dead <= change.most) return {};
-  return fail(Code::kInUse, change.destination + " now has " + std::to_string(dead) +
-                                " dead letters instead of " + std::to_string(change.most) +
-                                ", so nothing was changed; confirm the new number");
-}
-
 Handler dead_letter_change(OutboxVerb how, const char* done) {
   return [=](const Request& request) -> Result<Json> {
     if (request.has("id") == request.has("count")) {
@@ -140,12 +118,8 @@ Handler dead_letter_change(OutboxVerb how, const char* done) {
     change.destination = requested_destination(request).value();
     if (request.has("id")) change.id = EventId::parse(request.text("id")).value();
     change.most = request.number("count", 0, 1, INT64_MAX).value();
-    const auto address = requested_outbox(request).value();
-    change.at = address.at;
+    change.at = requested_outbox(request).value();
     const control::Line ask{request.target(), kLongCallTimeout};
-    if (address.released && change.most > 0) {
-      if (const auto same = check_dead_count(ask, change); !same) return fail(same.error());
-    }
     const auto count = control::ask_outbox_change(ask, std::move(change)).value();
     return Json{{done, count}};
   };
@@ -155,7 +129,7 @@ Handler outbox_delivery_change(OutboxVerb how, const char* done) {
   return [=](const Request& request) -> Result<Json> {
     call::ChangeOutbox change{.how = how};
     if (how != OutboxVerb::kStart) change.destination = requested_destination(request).value();
-    change.at = requested_outbox(request).value().at;
+    change.at = requested_outbox(request).value();
     return control::ask_outbox_change({request.target(), kLongCallTimeout}, std::move(change))
         .map([&](std::uint64_t) {
           return Json{{done, true}};

@@ -1,5 +1,5 @@
-// The route behind the charts. Jobs come from the history in each owner's store. Events, and the
-// jobs of an owner of release 0.3, come from the last hour in each node's memory.
+// The route behind the charts. Jobs come from the history in each owner's store. Events come
+// from the last hour in each node's memory.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -40,10 +40,6 @@ Result<HistorySeries::Range> history_range(const Request& request) {
                               floor<seconds>(stored->step)};
 }
 
-bool stores_history(const Member& member) {
-  return member.has_store && !is_known_to_lack(member.protocol_level, Feature::kQueueHistory);
-}
-
 using SteadyTime = std::chrono::steady_clock::time_point;
 
 Result<KnownHistories::Entry> read_history(const Member& owner, const std::string& queue,
@@ -62,7 +58,7 @@ void refresh_histories(const Request& request, KnownHistories& known) {
   const auto members = nodes.ask_and_wait(call::ListMembers{}).value_or(std::vector<Member>{});
   const auto asked = std::chrono::steady_clock::now();
   for (const Member& member : members) {
-    if (!is_live(member) || !stores_history(member)) continue;
+    if (!is_live(member) || !member.has_store) continue;
     nodes.ask(member.id, call::ReadQueueHistory{member.id}, [&](const Result<Bytes>& answer) {
       if (auto entry = read_history(member, "", asked, answer)) known.remember(std::move(*entry));
     });
@@ -82,7 +78,7 @@ class HistoryAnswer final {
   void ask_members(control::FanOut nodes, KnownHistories& known) {
     std::vector<std::pair<const Member*, Error>> failures;
     for (const status::SurveyedNode& node : survey_.nodes) {
-      if (!node.report || !stores_history(node.member)) continue;
+      if (!node.report || !node.member.has_store) continue;
       const auto use = [&, &member = node.member](const Result<Bytes>& bytes) {
         auto entry = read_history(member, queue_, began_, bytes);
         if (!entry) return failures.push_back({&member, entry.error()});
@@ -97,7 +93,6 @@ class HistoryAnswer final {
     } else {
       nodes.wait();
       missing_ = unasked_members(survey_);
-      note_older_owners();
     }
     for (const auto& [member, error] : failures) {
       const auto is_it = [id = member->id.hex()](const Json& row) { return row["id"] == id; };
@@ -131,7 +126,11 @@ class HistoryAnswer final {
  private:
   void add_stored(const KnownHistories::Entry& entry, std::optional<Micros> age) {
     const auto coverage = series_.add_stored(*entry.history, age);
-    if (coverage.since) note_partial(entry.owner, entry.name, *coverage.since);
+    if (coverage.since) {
+      partial_.push_back({{"id", entry.owner.hex()},
+                          {"name", entry.name},
+                          {"since", format_rfc3339(*coverage.since)}});
+    }
     for (const auto& [from, until] : coverage.gaps) {
       gaps_.push_back({{"id", entry.owner.hex()},
                        {"name", entry.name},
@@ -142,29 +141,7 @@ class HistoryAnswer final {
 
   void add_samples(MemberAnswers<call::NodeHistory> all) {
     missing_ = std::move(all.missing);
-    for (const auto& [member, history] : all.answers) {
-      const bool with_jobs = member->has_store && !stores_history(*member);
-      series_.add_samples(history, with_jobs);
-      if (!with_jobs || history.samples.empty()) continue;
-      answered_.insert(member->id);
-      const WallTime since = now_ - history.samples.front().age;
-      if (since > series_.start()) note_partial(member->id, display_name(*member), since);
-    }
-  }
-
-  void note_partial(const NodeId& owner, const std::string& name, WallTime since) {
-    partial_.push_back({{"id", owner.hex()}, {"name", name}, {"since", format_rfc3339(since)}});
-  }
-
-  void note_older_owners() {
-    for (const status::SurveyedNode& node : survey_.nodes) {
-      if (!node.report || !node.member.has_store || stores_history(node.member)) continue;
-      const auto name = display_name(node.member);
-      missing_.push_back(missing_member_json(
-          node.member.id, name, "released",
-          name + " or the console's node runs release 0.3, which reports only the last hour of " +
-              "all queues together. Upgrade that node to see the figures."));
-    }
+    for (const auto& [member, history] : all.answers) series_.add_samples(history);
   }
 
   const status::Survey& survey_;

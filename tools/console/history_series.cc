@@ -1,17 +1,17 @@
 #include "tools/console/history_series.h"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <utility>
 
 namespace headrace::console {
 namespace {
 
-using SampleCounters = std::array<std::uint64_t, 6>;
+using SampleCounters = std::array<std::uint64_t, 3>;
 
 SampleCounters counters_of(const call::HistorySample& sample) {
-  return {sample.succeeded,        sample.failed,           sample.retried,
-          sample.events.published, sample.events.delivered, sample.events.dropped};
+  return {sample.events.published, sample.events.delivered, sample.events.dropped};
 }
 
 // `age` is less than that of `before`, or equal, and greater than that of `after`.
@@ -35,7 +35,7 @@ HistorySeries::HistorySeries(WallTime now, const Range& range)
       points_(static_cast<std::size_t>(range.length / range.step)),
       start_(now - now.time_since_epoch() % range.step + range.step - range.length) {}
 
-void HistorySeries::add_samples(const call::NodeHistory& history, bool with_jobs) {
+void HistorySeries::add_samples(const call::NodeHistory& history) {
   const auto& samples = history.samples;
   if (samples.empty()) return;
   std::size_t last = 0;  // The last sample that is at least as old as the time asked for.
@@ -53,11 +53,7 @@ void HistorySeries::add_samples(const call::NodeHistory& history, bool with_jobs
     const auto at_end = counters_at(age);
     const auto growth = [&](std::size_t i) { return at_end[i] - std::min(at_end[i], at_begin[i]); };
     point.has_events = true;
-    point.events += {growth(3), growth(4), growth(5)};
-    if (with_jobs) {
-      point.has_jobs = true;
-      point.jobs += {growth(0), growth(1), growth(2), samples[last].waiting, samples[last].running};
-    }
+    point.events += {growth(0), growth(1), growth(2)};
     at_begin = at_end;
   }
 }

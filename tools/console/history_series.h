@@ -5,7 +5,6 @@
 // are interpolated. In both cases, the points of a counter are whole numbers that add up exactly.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -37,8 +36,8 @@ class HistorySeries final {
   HistorySeries(WallTime now, const Range& range);
 
   WallTime start() const { return start_; }
-  // Adds the events, and with `with_jobs` also the jobs.
-  void add_samples(const call::NodeHistory& history, bool with_jobs);
+  // Adds the events.
+  void add_samples(const call::NodeHistory& history);
   // `age` is empty for an answer to this request. Otherwise, the owner is missing since then.
   Coverage add_stored(const call::QueueHistory& history, std::optional<Micros> age);
   // The series by name, with "start" and "step".

@@ -30,30 +30,19 @@ Result<std::string> find_surveyed_host(const status::Survey& survey, const std::
   return fail(Code::kNotFound, "there is no host " + shown(name) + did_you_mean(name, hosts));
 }
 
-// An owner of release 0.1 or 0.2 reads each waiting job to find the active jobs.
-Result<Scanned<JobPage>> active_jobs_of_host(const Request& request, const status::Survey& survey,
-                                             const std::string& host) {
+Result<JobPage> active_jobs_of_host(const Request& request, const status::Survey& survey,
+                                    const std::string& host) {
   const JobFilter filter{.state = JobState::kActive,
                          .limit = limits::kConsoleListedJobs,
                          .everywhere = true,
                          .worker = host};
-  if (std::ranges::any_of(survey.nodes, [](const status::SurveyedNode& node) {
-        return node.queues && !node.report && !node.silent;
-      })) {
-    return request.cache().scan<JobPage>("active jobs of " + host, [request, filter] {
-      return request.client().jobs().search(filter, kLongCallTimeout);
-    });
-  }
   auto nodes = request.fan_out(survey);
-  return control::search_jobs(nodes, filter).map([](JobPage page) {
-    return Scanned<JobPage>{std::make_shared<const JobPage>(std::move(page))};
-  });
+  return control::search_jobs(nodes, filter);
 }
 
-Json host_jobs_json(const Scanned<JobPage>& found) {
-  if (!found.value) return nullptr;
+Json host_jobs_json(const JobPage& found) {
   Json jobs = Json::array();
-  for (JobInfo job : found.value->jobs) {
+  for (JobInfo job : found.jobs) {
     if (job.log.size() > 1) {
       job.log_dropped += job.log.size() - 1;
       job.log.erase(job.log.begin(), job.log.end() - 1);
@@ -61,9 +50,9 @@ Json host_jobs_json(const Scanned<JobPage>& found) {
     jobs.push_back(cli::to_json(job));
   }
   return {{"jobs", std::move(jobs)},
-          {"more", !found.value->cursor.empty()},
-          {"away", cli::to_json(to_value(found.value->away))},
-          {"answer_age", std::chrono::duration<double>(found.age).count()}};
+          {"more", !found.cursor.empty()},
+          {"away", cli::to_json(to_value(found.away))},
+          {"answer_age", 0.0}};
 }
 
 Result<Json> show_host(const Request& request) {
@@ -79,7 +68,7 @@ Result<Json> show_host(const Request& request) {
     }
   }
   if (survey->owners.empty()) {
-    active = host_jobs_json({std::make_shared<const JobPage>()});
+    active = host_jobs_json({});
   } else if (const auto found = active_jobs_of_host(request, *survey, host)) {
     active = host_jobs_json(*found);
   } else {
@@ -93,8 +82,7 @@ Result<Json> show_host(const Request& request) {
 
 Result<Json> drain_requested_host(const Request& request) {
   const auto host = request.required("name").value();
-  const auto ignoring = cli::drain_host(request.client(), host).value();
-  if (!ignoring.empty()) return fail(cli::partly_drained(host, ignoring));
+  cli::drain_host(request.client(), host).value();
   return cli::drained_json(host, cli::load_of_host(request.client(), host).value());
 }
 

@@ -95,7 +95,6 @@ Result<Json> list_workflows(const Request& request) {
   const auto count_until = std::chrono::steady_clock::now() + request.timeout();
   Json workflows = Json::array();
   for (JobInfo& root : page.jobs) {
-    if (!cli::is_workflow_root(root)) continue;  // An older owner lists all its jobs.
     root.result.reset();
     Json states;
     if (std::chrono::steady_clock::now() < count_until) {

@@ -219,13 +219,7 @@ JobSelection select_jobs(control::FanOut nodes, const JobAction& action,
   nodes.wait();
   std::ranges::sort(jobs, {}, &JobInfo::owner);
   std::vector<SelectedParent> parents;
-  for (const JobInfo& job : jobs) {
-    if (job.added_by) {
-      add_to_selection(selection, parents, action, job);
-    } else if (selection.tally.refused++ == 0) {
-      selection.tally.why = "the owner node of job " + job.id.hex() + " runs release 0.1";
-    }
-  }
+  for (const JobInfo& job : jobs) add_to_selection(selection, parents, action, job);
   put_parents_first(nodes, selection, parents);
   return selection;
 }

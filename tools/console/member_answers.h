@@ -20,9 +20,7 @@ struct MemberAnswers {
 // Also asks a member that was silent only because its disk hangs, since that member has a report.
 control::FanOut activity_fan_out(const Request& request);
 
-Json missing_member_json(const NodeId& id, const std::string& name, const char* reason,
-                         const std::string& message);
-// The offline owners, and the live members that cannot be asked for their activity.
+// The offline owners, and the live members that have not answered the survey.
 Json unasked_members(const status::Survey& survey);
 // Adds nothing for a worker that has gone since the survey.
 void note_unanswered(Json& missing, const Member& member, const Error& error);

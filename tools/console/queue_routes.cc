@@ -7,20 +7,9 @@
 namespace headrace::console {
 namespace {
 
-// These owner nodes report 0 for the figures that their release lacks.
-Json owners_of_older_releases(const status::Survey& survey) {
-  Json names = Json::array();
-  for (const auto& node : survey.nodes) {
-    if (node.queues && !node.report && !node.silent) names.push_back(node.member.name);
-  }
-  return names;
-}
-
 Result<Json> list_all_queues(const Request& request) {
   const auto survey = request.survey().value();
-  auto json = cli::to_json(to_value(control::list_queues(request.fan_out(*survey)).value()));
-  json["older_owners"] = owners_of_older_releases(*survey);
-  return json;
+  return cli::to_json(to_value(control::list_queues(request.fan_out(*survey)).value()));
 }
 
 Result<Json> show_one_queue(const Request& request) {
@@ -38,7 +27,6 @@ Result<Json> show_one_queue(const Request& request) {
   for (const auto& consumer : found.queues.front().consumers) {
     json["names"][consumer.node.hex()] = names.of(consumer.node);
   }
-  json["older_owners"] = owners_of_older_releases(*survey);
   return json;
 }
 

@@ -16,7 +16,7 @@ Result<Json> list_all_schedules(const Request& request) {
   if (!schedules) {
     return fail(Code::kUnreachable,
                 "no node has listed the schedules; check that a node with a data directory is "
-                "running release 0.2 or later");
+                "running");
   }
   Json listed = Json::array();
   for (const ScheduleInfo& one : *schedules) listed.push_back(cli::to_json(schedule_value(one)));

@@ -3,10 +3,7 @@
 #include <map>
 #include <tuple>
 
-#include "core/base/utf8.h"
-#include "core/call/calls.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/limits/console.h"
 #include "tools/cli/events/selector_hints.h"
 #include "tools/console/routes.h"
@@ -27,11 +24,6 @@ class TailTable final {
     // A frozen node delays this call, so the mutex must not be held.
     const auto opened = Tail::open(client, topic, where, keep, timeout);
     return opened ? find_or_add(key, keep, *opened) : opened;
-  }
-
-  void expire_all() {
-    const transport::MutexLock lock(mutex_);
-    for (const auto& [key, tail] : tails_) tail->expire();
   }
 
   void remove_ended() {
@@ -72,25 +64,6 @@ class TailTable final {
   std::map<Key, std::shared_ptr<Tail>> tails_ HEADRACE_GUARDED_BY(mutex_);
 };
 
-// A publisher of release 0.1 treats a subscription as a registration that claims its events.
-// Returns the console's own node.
-Result<Member> check_tail_claims_nothing(const Client& client, const std::vector<Member>& members) {
-  const auto own = std::ranges::find(members, client.node(), &Member::id);
-  const ProtocolLevel level = own != members.end() ? own->protocol_level : kUnknownLevel;
-  const call::Need need{Feature::kHosts,
-                        "cannot make sure that a tail takes no events from others"};
-  if (own == members.end() || !supports(level, need.feature))
-    return fail(call::needs_upgrade(client.node_name(), level, need));
-  for (const Member& member : members) {
-    if (!is_live(member) || !is_known_to_lack(member.protocol_level, Feature::kPlainSubscriptions))
-      continue;
-    return fail(Code::kUnreachable, "node " + printable(display_name(member)) +
-                                        " runs release 0.1, so a tail could take its events from "
-                                        "other registrations; upgrade that node");
-  }
-  return *own;
-}
-
 Result<Json> read_tail(TailTable& tails, const Request& request) {
   const auto topic = request.required("topic").value();
   const auto where = request.text("where");
@@ -104,14 +77,10 @@ Result<Json> read_tail(TailTable& tails, const Request& request) {
   const auto list_members = [&request] { return request.client().members(request.timeout()); };
   const auto members =
       request.cache().get<std::vector<Member>>("tail members", list_members).value();
-  const auto own = check_tail_claims_nothing(request.client(), *members);
-  if (!own) {
-    tails.expire_all();
-    return fail(own.error());
-  }
+  const Member& own = members->front();
   const auto tail = tails
-                        .find_or_open(request.session().client, own->incarnation, topic, where,
-                                      keep, request.timeout())
+                        .find_or_open(request.session().client, own.incarnation, topic, where, keep,
+                                      request.timeout())
                         .value();
 
   Json answer = tail->read(after);

@@ -211,7 +211,7 @@ def test_a_list_shows_how_long_a_job_has_run(node):
 
 
 def test_jobs_take_the_words_that_people_type(node):
-    job = ask(node, "job add a x=1 n:=2 --at 2099-01-01 --expires 2099-01-02")["id"]
+    job = ask(node, "job add a x=1 n:=2 --not-before 2099-01-01 --expires 2099-01-02")["id"]
     info = node.jobs.get(job)
     assert info.params == {"x": "1", "n": 2}
     assert info.not_before == datetime(2099, 1, 1, tzinfo=timezone.utc)

@@ -108,7 +108,7 @@ def test_a_queue_is_listed_suspended_and_resumed(farm: Farm) -> None:
     farm.node.jobs.add("image.resize")
     farm.post("queue/suspend", name="images")
     queue = farm.get("queue", name="images")
-    assert (queue["queued"], queue["options"]["suspended"], queue["older_owners"]) == (1, True, [])
+    assert (queue["queued"], queue["options"]["suspended"]) == (1, True)
     farm.fail("queue", ["no disk"])
     assert list(farm.get("queue", name="default")["names"].values()) == ["anvil"]
     farm.post("queue/resume", name="images")

@@ -92,8 +92,6 @@ def test_a_page_sends_the_lasting_token_only_when_the_user_gives_it(ui, machine)
         return [url.removeprefix(first.address) for url, headers in sent if first.token in headers]
 
     page.goto(f"{first.address}/#/jobs")
-    page.evaluate(f"localStorage.setItem('headrace.token', '{first.token}')")  # As release 0.3 did.
-    page.reload()
     page.get_by_label("Token").wait_for()
     assert requests_with_token() == []
     page.goto(first.url)
@@ -150,16 +148,16 @@ def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console
 
 
 @pytest.mark.ci
-def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console):
+def test_the_charts_have_a_point_for_each_minute(ui, console):
     # The hour ends at 07:00:20, so the last minute has two points of 10 s.
     history = {"start": "2027-01-01T06:00:20Z", "step": 10}
     history |= {"partial": [], "gaps": [], "last_known": []}
     history |= {"succeeded": [1] * 360, "failed": [None] * 360, "waiting": list(range(360))}
-    history["missing"] = [{"name": MARKUP, "reason": "released"}]
+    history["missing"] = [{"name": MARKUP, "reason": "silent"}]
     page = ui.open(console, "/nowhere", timezone_id="UTC")
     page.route("**/api/history*", lambda route: route.fulfill(json=history))
     ui.go(page, "/")
-    ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (older release)", "no history")
+    ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (no answer)", "no history")
     await_charts(page)
     succeeded, failed, waiting = page.evaluate(
         "Object.values(Chart.instances).map(({data}) => [...data.datasets[0].data])"

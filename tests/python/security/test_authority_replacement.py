@@ -138,7 +138,7 @@ def test_trust_refuses_what_would_lock_a_credential_out(tmp_path):
     assert "no credential" in complaint(*trust, new["key"], code=1, **inside(tmp_path / "empty"))
     assert file.read_text() == before
 
-    assert "release 0.4" in run(*trust, f' "{new["key"]}" ', *named, **inside(home)).stderr
+    run(*trust, f' "{new["key"]}" ', *named, **inside(home))
     assert not authority(home, "trust", new["key"], *named)["changed"]
     refusal = complaint(*trust, third, *named, code=1, **inside(home))
     run(*refusal.partition("run: headrace ")[2].split(), *named, **inside(home))

@@ -18,7 +18,7 @@ def admin(tmp_path_factory):
     home = tmp_path_factory.mktemp("admin")
     keygen(home, "any")
     for name in "staging", "production":
-        assert "release 0.4" in run("keygen", name, "--cluster", name, **inside(home)).stderr
+        run("keygen", name, "--cluster", name, **inside(home))
     return home
 
 
@@ -73,7 +73,7 @@ def test_pair_binds_the_credentials_of_both_machines(tmp_path):
     with Invitation(first, "--name", "second", "--cluster", "staging") as invitation:
         assert "give --cluster on" in invitation.join(second, "--cluster=other", code=2).stderr
         assert "headrace node --data DIR --lan --cluster staging" in invitation.join(second).stdout
-        assert "release 0.4" in invitation.outcome()[2]
+        assert invitation.wait() == 0
     assert [key["cluster"] for key in listed(first) + listed(second)] == ["staging"] * 3
     assert "CLUSTER" in run("keys", **inside(first)).stdout
 

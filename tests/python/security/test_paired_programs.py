@@ -61,7 +61,7 @@ def test_an_error_at_the_default_address_names_the_store_and_the_command(machine
     first.daemon("anvil", "--lan")
     paired = second.run(*invite(first))
     assert f"{STORE}, run: headrace pair --make-default" in paired.stdout
-    assert not (config_folder(second.home()) / "endpoints").exists()  # Release 0.5 reads that file.
+    assert not (config_folder(second.home()) / "endpoints").exists()
     (second.home() / "shop.py").write_text(
         "import headrace\napp = headrace.App('shop')\napp.task(name='t')(lambda: 1)"
     )

@@ -159,11 +159,3 @@ def test_a_pairing_that_cannot_save_the_endpoints_keeps_its_credential_and_fails
         assert "give its programs --node" in invitation.join(paired, "--replace", code=1).stderr
         assert invitation.wait() == 0
     assert (config_folder(paired) / "credential").read_text() != earlier
-
-
-def test_a_first_pairing_names_the_release_that_a_worker_needs(tmp_path):
-    """A cluster that has run in plain text may have old nodes, although its authority is new."""
-    rights = "--role", "worker", "--topic", "shop"
-    with Invitation(tmp_path / "first", "--name", "worker", *rights) as invitation:
-        invitation.join(tmp_path / "second")
-        assert "release 0.4" in invitation.outcome()[2]

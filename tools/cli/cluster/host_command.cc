@@ -78,9 +78,7 @@ int run_host_drain(const Arguments& arguments) {
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto ignoring = drain_host(*client, host);
-  if (!ignoring) return ended(options, ignoring.error());
-  if (!ignoring->empty()) return failure(partly_drained(host, *ignoring));
+  if (auto drained = drain_host(*client, host); !drained) return ended(options, drained.error());
   // Even without --wait, the owners get a moment to confirm the drain.
   constexpr Millis kConfirmWithin{250};
   auto load = waits ? wait_until_host_is_idle(*client, host, *timeout, options.json())
@@ -172,9 +170,6 @@ int run_host_retire(const Arguments& arguments) {
     return failure({Code::kUnreachable, "another node answers at " + member->endpoint +
                                             "; run this command on " + cell(member->name)});
   }
-  for (const Member& one : options.has("heir") ? std::vector{*heir} : *members) {
-    if (one.id != member->id && one.state == "alive") warn_of_older_successor(one);
-  }
   if (!options.has("yes")) {
     const auto deed = "retire " + cell(member->name) + " permanently";
     if (const auto code = confirm(options, deed)) return *code;
@@ -256,13 +251,6 @@ int run_forget_as(const std::string& command, const Arguments& arguments) {
 }
 
 }  // namespace
-
-Error partly_drained(const std::string& host, const std::vector<std::string>& ignoring) {
-  return {Code::kUnreachable,
-          "host " + cell(host) + " is only partly drained, because these nodes run " +
-              "release 0.1 or 0.2 and still give it jobs: " + host_name_list(ignoring) +
-              "; upgrade these nodes, or stop the host's workers"};
-}
 
 Json drained_json(const std::string& host, const HostLoad& load) {
   return {{"host", host},

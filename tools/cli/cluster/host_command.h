@@ -12,8 +12,7 @@ int run_host(const Arguments& arguments);
 // `headrace members remove`, which does the same as `headrace host forget`.
 int run_members_remove(const Arguments& arguments);
 
-// The console answers with the same error and the same JSON as the commands.
-Error partly_drained(const std::string& host, const std::vector<std::string>& ignoring);
+// The console answers with the same JSON as the commands.
 Json drained_json(const std::string& host, const HostLoad& load);
 Json resumed_json(const std::string& host, const Resumed& resumed);
 Json host_losses_json(const HostLosses& losses);

@@ -9,7 +9,6 @@
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
 #include "core/settings/shared_settings.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
@@ -36,20 +35,6 @@ Result<bool> remove_drain_record(Client& client, const std::string& host) {
   const auto removed = client.remove_setting(drain_record(host));
   if (!removed && removed.error().code != Code::kNotFound) return fail(removed.error());
   return removed.has_value();
-}
-
-bool ignores_drains(const Member& member) {
-  return is_known_to_lack(member.protocol_level, Feature::kHosts);
-}
-
-// A node of release 0.1 or 0.2 reports neither versions nor stores, not even its own.
-Result<std::vector<Member>> members_with_hosts(Client& client, const call::Need& need) {
-  auto members = members_and_leaves(client);
-  if (!members) return members;
-  const auto own = std::ranges::find(*members, client.node(), &Member::id);
-  const ProtocolLevel level = own != members->end() ? own->protocol_level : kUnknownLevel;
-  if (supports(level, need.feature)) return members;
-  return fail(call::needs_upgrade(client.node_name(), level, need));
 }
 
 // A node that has restarted knows an offline owner only from the cluster's records.
@@ -171,8 +156,8 @@ std::vector<Member> workers_of(const std::vector<Member>& members, const std::st
   return workers;
 }
 
-Result<std::vector<std::string>> drain_host(Client& client, const std::string& host) {
-  const auto members = members_with_hosts(client, {Feature::kHosts, "cannot drain a host"});
+Result<void> drain_host(Client& client, const std::string& host) {
+  const auto members = members_and_leaves(client);
   if (!members) return fail(members.error());
   if (auto known = check_host_is_known(client, *members, host); !known) {
     // Until its leaves have returned, a store that has restarted knows a host only by its jobs.
@@ -185,14 +170,7 @@ Result<std::vector<std::string>> drain_host(Client& client, const std::string& h
                                     " is a replica set, which runs no jobs; drain one of " +
                                     "its hosts, or use `headrace queue drain` to refuse new jobs");
   }
-  if (auto set = client.set_setting(drain_record(host), host); !set) return fail(set.error());
-  std::vector<std::string> ignoring;
-  for (const Member& member : *members) {
-    if (is_live(member) && ignores_drains(member) && member.has_store) {
-      ignoring.push_back(member.name);
-    }
-  }
-  return ignoring;
+  return client.set_setting(drain_record(host), host);
 }
 
 Result<Resumed> resume_host(Client& client, const std::string& host) {
@@ -221,7 +199,7 @@ Result<std::filesystem::path> data_directory_of(const Client& daemon) {
 Result<DaemonView> retire_daemon(Client& daemon, const std::string& heir,
                                  std::optional<Millis> drain) {
   const auto name = printable(daemon.node_name());
-  const auto members = members_with_hosts(daemon, call::RetireDaemon::kNeeds);
+  const auto members = members_and_leaves(daemon);
   if (!members) return fail(members.error());
   if (std::ranges::none_of(*members, [&](const Member& member) {
         return member.id != daemon.node() && member.has_store && is_live(member);

@@ -20,8 +20,7 @@ Result<std::vector<Member>> members_and_leaves(const Client& client);
 std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host);
 
 // Makes all owners stop giving jobs to the host's nodes. kNotFound: no such host is known.
-// Returns the names of the live owners that ignore this, because they run release 0.1 or 0.2.
-Result<std::vector<std::string>> drain_host(Client& client, const std::string& host);
+Result<void> drain_host(Client& client, const std::string& host);
 
 struct HostLoad {
   std::uint64_t jobs = 0;  // The jobs that the host's nodes run or hold.

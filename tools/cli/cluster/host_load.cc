@@ -3,7 +3,6 @@
 #include <set>
 
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/member_survey.h"
@@ -26,13 +25,7 @@ class HostLoadCheck final {
   Result<HostLoad> run(const HostLoad& earlier) && {
     for (const Member& member : survey_.members) {
       if (member.has_store) check_store(member);
-      if (!is_live(member) || member.host != host_) continue;
-      const Member& asked = survey_.members.front();
-      if (member.leaf && !supports(asked.protocol_level, Feature::kLeaves)) {
-        return fail(call::needs_upgrade(asked.name, asked.protocol_level,
-                                        {Feature::kLeaves, "cannot ask leaves for their jobs"}));
-      }
-      ask_for_jobs(member);
+      if (is_live(member) && member.host == host_) ask_for_jobs(member);
     }
     nodes_.wait();
     await_unlisted_leaves(earlier);
@@ -47,11 +40,7 @@ class HostLoadCheck final {
   }
 
   void check_store(const Member& store) {
-    const bool serves_leaves = !is_known_to_lack(store.protocol_level, Feature::kLeaves);
-    if (!is_live(store)) {
-      if (serves_leaves) offline_stores_.push_back(&store);
-      return;
-    }
+    if (!is_live(store)) return offline_stores_.push_back(&store);
     const auto list = survey_.lists.find(store.id);
     if (list == survey_.lists.end()) {
       nodes_.skip(store.id);
@@ -59,9 +48,7 @@ class HostLoadCheck final {
     }
     const auto is_drained = [&](const Member& one) { return one.host != host_ || one.draining; };
     if (!std::ranges::all_of(list->second, is_drained)) await(store);
-    some_store_lists_leaves_ |= serves_leaves;
-    // A node of release 0.3 takes every newer store for its own release.
-    if (!supports(store.protocol_level, Feature::kStatusReports)) return;
+    some_store_lists_leaves_ = true;
     nodes_.ask(store.id, call::ReadReport{store.id}, [this, &store](const Result<Bytes>& body) {
       call::NodeReport report;
       if (!body || !call::from_bytes(*body, report) || report.awaits_leaves) await(store);
@@ -109,7 +96,7 @@ class HostLoadCheck final {
   const control::MemberSurvey survey_;
   const std::string host_;
   std::set<NodeId> listed_, awaited_;
-  std::vector<const Member*> offline_stores_;  // Only those that may have had leaves.
+  std::vector<const Member*> offline_stores_;
   bool some_store_lists_leaves_ = false;
   HostLoad load_;
 };

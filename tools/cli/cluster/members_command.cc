@@ -9,7 +9,6 @@
 #include "core/base/text.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/member_survey.h"
 #include "tools/cli/commands.h"
@@ -98,11 +97,8 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
   std::cout << table.text(wide);
 }
 
-// Each restart of a worker leaves such a member behind. A node of release 0.1 or 0.2 reports no
-// levels, and does not say which members have a store.
-bool is_former_worker(const Member& member) {
-  return !is_live(member) && !member.has_store && member.protocol_level != kUnknownLevel;
-}
+// Each restart of a worker leaves such a member behind.
+bool is_former_worker(const Member& member) { return !is_live(member) && !member.has_store; }
 
 // Removes the leaves that are alive, if they are too many for a screen. Returns their number by host.
 std::map<std::string, std::size_t> fold_leaves(std::vector<Member>& members) {

@@ -13,7 +13,6 @@
 #include "nodes/control/replica_checks.h"
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/threads/poll.h"
-#include "tools/cli/cluster/host_control.h"
 #include "tools/cli/cluster/replica_json.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/confirmation.h"
@@ -381,8 +380,7 @@ std::string risk_of_recovery(const control::ReplicaSurvey& survey, const control
   if (own == nullptr || other == nullptr || own == other || own->generation != other->generation ||
       replica::is_opening(*own))
     return {};
-  if (replica::is_intact(*own) && replica::most_recent_log({own, other}).value_or(own) == own)
-    return {};
+  if (replica::is_intact(*own) && replica::most_recent_log({own, other}) == own) return {};
   return cell(best->host.name) + " has a better replica than " + cell(host) +
          ", so this recovery can lose more work; leave out NODE to use the best replica";
 }
@@ -424,11 +422,9 @@ int run_replicas_recover(const Arguments& arguments) {
 }
 
 int run_replicas_dissolve(const Arguments& arguments) {
-  Options options(
-      "replicas dissolve", "NAME --heir NODE [OPTION...]",
-      "End the replica set NAME. The set hands its jobs, their results and its "
-      "cluster queues over to NODE, and its hosts use their own stores again. If NODE runs a "
-      "release before 0.6, the results are lost. With release 0.3, the failed jobs are lost too.");
+  Options options("replicas dissolve", "NAME --heir NODE [OPTION...]",
+                  "End the replica set NAME. The set hands its jobs, their results and its "
+                  "cluster queues over to NODE, and its hosts use their own stores again.");
   options.positional("name");
   options.add()("heir", text_value("NODE"),
                 "The name or ID of the node that receives the jobs, for example a host. Required.")(
@@ -441,8 +437,6 @@ int run_replicas_dissolve(const Arguments& arguments) {
   const auto name = options.text("name");
   const auto heir = options.text("heir");
   return with_replica_change(options, [&](ReplicaChange& change, Client& client) -> int {
-    const auto members = members_and_leaves(client).value_or(std::vector<Member>{});
-    if (const auto successor = find_member(members, heir)) warn_of_older_successor(*successor);
     if (!options.has("yes")) {
       const auto deed = "dissolve " + cell(name) + ", and keep its jobs on a single disk";
       if (const auto code = confirm(options, deed)) return *code;

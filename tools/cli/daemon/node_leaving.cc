@@ -6,7 +6,6 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/store/directory.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/threads/poll.h"
 #include "tools/cli/cluster/host_control.h"
 #include "tools/cli/confirmation.h"
@@ -82,19 +81,10 @@ int hand_over(Node& node, const Options& options, Millis drain) {
   return kDone;
 }
 
-void warn_of_older_successor(const Member& successor) {
-  if (!successor.has_store || !is_known_to_lack(successor.protocol_level, Feature::kMovedHistory))
-    return;
-  print_warning("node " + printable(successor.name) +
-                " runs a release before 0.6, so the results of the finished jobs are lost if that "
-                "node is the successor");
-}
-
 void warn_of_lost_results(std::uint64_t jobs) {
   if (jobs == 0) return;
   print_warning("the successor did not get " + count_of(jobs, "finished job") +
-                ", because it has too little disk space or runs a release before 0.6; those "
-                "results can no longer be read");
+                ", because it has too little disk space; those results can no longer be read");
 }
 
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired) {

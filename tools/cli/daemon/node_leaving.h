@@ -8,8 +8,6 @@ namespace headrace::cli {
 // Transfers the node's jobs, and prints their number.
 int hand_over(Node& node, const Options& options, Millis drain);
 
-// Warns if `successor` is a store of a release that cannot take finished jobs.
-void warn_of_older_successor(const Member& successor);
 // Prints a warning unless `jobs` is 0.
 void warn_of_lost_results(std::uint64_t jobs);
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/outbox_at.h"
 
@@ -35,7 +34,6 @@ Result<std::vector<NodeOutbox>> survey_outboxes(Client& client, const std::strin
     // A node that has restarted does not list an offline owner as a member.
     const auto listed = std::ranges::find(*members, owner.id, &Member::id);
     Member member = listed != members->end() ? *listed : Member{};
-    if (is_known_to_lack(member.protocol_level, Feature::kQueues)) continue;  // It has no outbox.
     member.id = owner.id;
     member.name = owner.name;
     const char* why = owner.away ? "it is offline" : "the node that you asked cannot reach it";

@@ -1,7 +1,4 @@
-// Reads the outboxes of all nodes of a cluster, all at once.
-//
-// The client's node forwards the calls. A node of release 0.1 or 0.2 cannot forward them, so the other
-// owners get an error. Through a newer node, the stores of release 0.2 answer too.
+// Reads the outboxes of all nodes of a cluster, all at once. The client's node forwards the calls.
 #pragma once
 
 #include <string>

@@ -42,7 +42,6 @@ void declare_add_options(Options& options) {
       "job, with a progress bar. Otherwise with --lines, wait for all jobs with the first --tag. "
       "The exit code is 0 for success, 1 for any other outcome, and 3 if DURATION passes first.");
   declare_job_flags(options, JobFlags::kAll);
-  options.alias("at", "not-before");
   options.reaches_node();
   options.example("headrace job add image.resize file=a.png width:=640 --wait 10s");
   options.example("headrace job add render --lines frames.jsonl --tag intro --wait");

@@ -39,11 +39,6 @@ int change_by_id(const Options& options, Client& client, const ChangeCommand& ch
   return code;
 }
 
-bool has_other_owners(const Client& client) {
-  const auto page = client.jobs().search({.limit = 0, .cluster_queues = true});
-  return page && page->partial;
-}
-
 // An offline home is only a warning, unless the user has asked for that node's jobs.
 int tell_filter_tally(const Options& options, const JobFilter& filter,
                       const Result<JobTally>& tally, std::string_view done) {
@@ -59,10 +54,7 @@ int change_by_filter(const Options& options, Client& client, const ChangeCommand
     std::erase(filter.states, JobState::kQueued);
   // A command that destroys work reaches other nodes only with --everywhere.
   filter.cluster_queues = change.retries() || change.verb == "change";
-  const auto tell = [&](Result<JobTally> tally) {
-    // Owners of release 0.5 and earlier do not report the other owners.
-    if (tally && !tally->partial && !filter.cluster_queues && !filter.everywhere)
-      tally->partial = has_other_owners(client);
+  const auto tell = [&](const Result<JobTally>& tally) {
     if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
     return tell_filter_tally(options, filter, tally, change.done);
   };

@@ -54,8 +54,6 @@ Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filte
       filter.states.push_back(*state);
     }
   }
-  if (filter.states.size() == 1)
-    filter.state = std::exchange(filter.states, {}).front();  // Release 0.1 has only `state`.
   return {};
 }
 

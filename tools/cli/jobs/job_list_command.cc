@@ -15,37 +15,10 @@
 namespace headrace::cli {
 namespace {
 
-// Of an owner that does not know `newest`, as that of release 0.1: they are the last of all.
-Result<std::vector<JobInfo>> newest_of_all(Client& client, JobFilter filter) {
-  filter.newest = false;
-  filter.limit = limits::kFindLimit;
-  auto jobs = client.find(filter);
-  if (jobs && jobs->size() == filter.limit) {
-    return fail(Code::kFull,
-                "the node runs an older release that cannot list the newest of " +
-                    std::to_string(filter.limit) +
-                    " or more jobs; narrow the list with --state or --topic");
-  }
-  if (jobs) {
-    std::reverse(jobs->begin(), jobs->end());
-    std::stable_sort(jobs->begin(), jobs->end(),
-                     [](const JobInfo& a, const JobInfo& b) { return a.added > b.added; });
-  }
-  return jobs;
-}
-
-// With a cursor only if there are more; "?" if that can't be told.
-Result<JobPage> find(Client& client, control::FanOut& nodes, JobFilter filter) {
+// With a cursor only if there are more.
+Result<JobPage> find(control::FanOut& nodes, JobFilter filter) {
   auto page = control::search_jobs(nodes, filter);
   if (!page || page->jobs.empty()) return page;
-  if (!page->jobs.front().added_by) {  // by release 0.1
-    const auto limit = std::exchange(filter.limit, std::min(filter.limit + 1, limits::kFindLimit));
-    auto jobs = filter.newest && page->jobs.front().number == 0 ? newest_of_all(client, filter) : client.find(filter);
-    if (!jobs) return fail(jobs.error());
-    const bool more = jobs->size() >= filter.limit;
-    jobs->resize(std::min(jobs->size(), limit));
-    return JobPage{std::move(*jobs), more ? "?" : ""};
-  }
   if (page->cursor.empty()) return page;
   filter.after = page->cursor;
   filter.limit = 1;
@@ -55,16 +28,15 @@ Result<JobPage> find(Client& client, control::FanOut& nodes, JobFilter filter) {
 
 // The order for a terminal: unfinished jobs before finished jobs, and the newest first in each part.
 // Such a list cannot be continued, so its cursor is "?" if there are more jobs.
-Result<JobPage> find_for_terminal(Client& client, control::FanOut& nodes, JobFilter filter) {
+Result<JobPage> find_for_terminal(control::FanOut& nodes, JobFilter filter) {
   filter.newest = true;
-  auto page = find(client, nodes, filter);
+  auto page = find(nodes, filter);
   if (!page) return page;
   const auto unfinished = [](const JobInfo& job) { return !is_terminal(job.state); };
   std::stable_partition(page->jobs.begin(), page->jobs.end(), unfinished);
   if (page->cursor.empty()) return page;
   page->cursor = "?";
-  if (filter.state || !filter.states.empty() || filter.failed || !page->jobs.front().added_by)
-    return page;
+  if (filter.state || !filter.states.empty() || filter.failed) return page;
   filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
   auto older = control::search_jobs(nodes, filter);
   if (!older) return older;
@@ -177,7 +149,7 @@ int run_job_list(const Arguments& arguments) {
                        options.has("oldest") || options.has("after");
   auto nodes = job_fan_out(*client);
   const auto page =
-      by_time ? find(*client, nodes, *filter) : find_for_terminal(*client, nodes, *filter);
+      by_time ? find(nodes, *filter) : find_for_terminal(nodes, *filter);
   if (!page) return ended(options, page.error());
   if (options.json()) {
     print_jobs_as_json(options, *page);

@@ -8,7 +8,7 @@
 
 namespace headrace::cli {
 
-// Returns an empty text if the job's owner runs a release that does not record deliveries.
+// Returns an empty text for a job that an old release has stored without its deliveries.
 std::string job_timeline(const JobInfo& job, const JobNodeNames& names);
 
 }  // namespace headrace::cli

@@ -19,11 +19,6 @@ std::string timing_cell(const Timing& of) {
          format_duration(of.percentile(99));
 }
 
-// The unsuccessful jobs of owners of release 0.2, which do not tell failed and stopped jobs apart.
-std::uint64_t failed_or_stopped(const JobFigures& of) {
-  return of.cancelled - std::min(of.cancelled, of.failed_jobs + of.stopped);
-}
-
 std::string figures_table(const char* what, const std::vector<QueuePart>& parts, bool wide) {
   Table rows({{what, Fit::kShrink},
               {"QUEUED"},
@@ -37,12 +32,11 @@ std::string figures_table(const char* what, const std::vector<QueuePart>& parts,
               {"WAIT(MEAN/P50/P99)", Fit::kWide},
               {"RUN", Fit::kWide}});
   for (const auto& [name, of] : parts) {
-    const auto unsure = failed_or_stopped(of);
     rows.add({cell(name), std::to_string(of.queued), std::to_string(of.delayed),
               std::to_string(of.active), of.oldest ? format_duration(*of.oldest) : "-",
               std::to_string(of.succeeded), std::to_string(of.failed),
-              std::to_string(of.failed_jobs + unsure) + (unsure > 0 ? "?" : ""),
-              std::to_string(of.stopped), timing_cell(of.wait), timing_cell(of.run)});
+              std::to_string(of.failed_jobs), std::to_string(of.stopped), timing_cell(of.wait),
+              timing_cell(of.run)});
   }
   return rows.text(wide);
 }
@@ -75,11 +69,7 @@ std::string consumer_remarks(const std::vector<QueueConsumer>& consumers, bool w
       if (!said.insert(whole).second) return;
       text += wide ? whole + '\n' : wrapped("", whole, 2, terminal_width());
     };
-    if (!one.why.empty()) {
-      say("gets no jobs, because " + one.why);
-    } else if (one.barred) {
-      say("gets no jobs, and an owner node of release 0.5 or earlier does not say why");
-    }
+    if (!one.why.empty()) say("gets no jobs, because " + one.why);
     if (one.paused_until) say("is paused until " + format_time(*one.paused_until));
     if (one.failures_in_a_row == 0) continue;
     const auto attempts = one.failures_in_a_row == 1
@@ -111,8 +101,6 @@ std::string remarks(const QueueInfo& queue) {
     text += "  headrace job list --failed --everywhere --queue " +
             printable(shell_word(queue.name)) + '\n';
   }
-  if (failed_or_stopped(queue.figures) > 0)
-    say("FAILED includes the stopped jobs of owner nodes that run release 0.2");
   return text;
 }
 

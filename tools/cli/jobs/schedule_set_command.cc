@@ -37,7 +37,6 @@ void declare_schedule(Options& options) {
   auto times = options.group("When the schedule fires");
   times("tz", text_value("ZONE"),
         "A time zone such as Europe/Berlin, or local for this machine's zone. Default: UTC.");
-  options.alias("timezone", "tz");
   times("catch-up", text_value("RULE"),
         "How many missed times fire after an outage: none, one or all. Default: one.");
   times("overlap", text_value("RULE"),

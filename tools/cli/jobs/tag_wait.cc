@@ -54,7 +54,6 @@ Result<TagTenant> only_tenant_of(control::FanOut& nodes, const std::string& tag)
   filter.tenant = first->jobs.front().tenant;
   const auto own = control::count_jobs(nodes, filter);
   if (!own) return fail(own.error());
-  if (own->away.size() > all->away.size()) return TagTenant();  // An older owner knows no tenants.
   filter.tenant.clear();
   // The retention may have deleted jobs between the counts.
   const auto again = control::count_jobs(nodes, filter);

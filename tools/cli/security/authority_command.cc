@@ -44,10 +44,10 @@ Result<AuthorityFile> with_new_passphrase(const Options& options, const Authorit
 }
 
 int run_authority_protect(const Arguments& arguments) {
-  Options options("authority protect", "[OPTION...]",
-                  "Give the authority a passphrase, or change its passphrase. The commands pair, "
-                  "keygen and revoke then ask for the passphrase. Nodes and clients never need it. "
-                  "Release 0.3 cannot read an authority with a passphrase.");
+  Options options(
+      "authority protect", "[OPTION...]",
+      "Give the authority a passphrase, or change its passphrase. The commands pair, "
+      "keygen and revoke then ask for the passphrase. Nodes and clients never need it.");
   options.add()("new-passphrase-file", text_value("FILE"),
                 "Read the new passphrase from this file or pipe, and not from the terminal.")(
       "remove", "Store the authority without a passphrase.");

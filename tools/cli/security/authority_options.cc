@@ -125,7 +125,7 @@ Result<trust::Key> unlock_seed(const Options& options, const AuthorityFile& file
   if (!file.seed) {
     const auto passphrase = read_passphrase(source);
     if (!passphrase) return fail(passphrase.error());
-    // The key derives from the exact bytes that were first given, as in release 0.4.
+    // The key derives from the exact bytes that were first given.
     Result<trust::Key> seed;
     for (const std::string& spelling : spellings_of(*passphrase)) {
       seed = decrypt_seed(file, spelling);

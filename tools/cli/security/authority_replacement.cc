@@ -103,8 +103,8 @@ void print_trust(const Options& options, const trust::Credential& credential,
 std::string replacement_steps(const AuthorityFile& file) {
   const auto command =
       "     headrace authority trust \\\n       " + trust::authority_key_text(file.public_key);
-  return "All nodes and clients need release 0.4 or later. Finish each step for every\n"
-         "credential, and restart its programs one at a time, before the next step.\n"
+  return "Finish each step for every credential, and restart its programs one at a time,\n"
+         "before the next step.\n"
          "1. Make each credential trust the new authority too:\n" +
          command +
          "\n2. Replace each credential, with one of:\n"
@@ -183,7 +183,6 @@ int run_authority_trust(const Arguments& arguments) {
     if (const auto saved = write_credential(found->path, credential, true); !saved)
       return failure(saved.error());
   }
-  if (credential.second_authority) tell_needed_release(credential.certificate, true);
   print_trust(options, credential, found->path, changed);
   return kDone;
 }

@@ -29,9 +29,7 @@ Result<trust::Credential> issue_credential(const Options& options, trust::Certif
       !options.has("role"))
     return fail(unknown_rights("keygen"));
   if (earlier != nullptr) inherit_rights(options, *earlier, certificate);
-  auto credential = folder->issue(*signer, certificate);
-  if (credential) tell_needed_release(certificate, credential->second_authority.has_value());
-  return credential;
+  return folder->issue(*signer, certificate);
 }
 
 int keygen_to_file(const Options& options, const trust::Certificate& certificate,

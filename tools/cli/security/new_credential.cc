@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iostream>
 #include <utility>
 
 #include "core/base/text.h"
@@ -29,8 +28,8 @@ void declare_rights(Options& options) {
   add("topic", texts_value("TOPIC"),
       "Limit a client or a worker to TOPIC and the topics below it. May be repeated.");
   add("cluster", text_value("NAME"),
-      "Bind the credential to this cluster. Every node and client of the cluster then needs "
-      "release 0.4. Default: the credential opens every cluster of the authority.");
+      "Bind the credential to this cluster. Default: the credential opens every cluster of the "
+      "authority.");
 }
 
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name) {
@@ -98,17 +97,6 @@ Result<void> check_can_write_credential(const std::filesystem::path& path, bool 
     return runtime::check_can_create(path);
   // The new file is written beside the old one.
   return runtime::check_can_create(std::filesystem::canonical(path, unknown) += ".replacement");
-}
-
-void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities) {
-  if (certificate.cluster.empty() && !has_two_authorities) {
-    if (certificate.role == trust::Role::kWorker)
-      std::cerr << "The role worker needs release 0.4 or later at each store.\n";
-    return;
-  }
-  std::cerr << "This credential "
-            << (has_two_authorities ? "trusts two authorities" : "is bound to a cluster")
-            << ", so all nodes and clients need release 0.4 or later.\n";
 }
 
 std::string topic_list(const trust::Certificate& certificate) {

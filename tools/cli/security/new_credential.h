@@ -34,8 +34,6 @@ Result<void> write_credential(const std::filesystem::path& path,
                               const trust::Credential& credential, bool replace);
 // Returns the error that write_credential() would return now.
 Result<void> check_can_write_credential(const std::filesystem::path& path, bool replace);
-// Says on standard error if programs of release 0.3 refuse such a credential.
-void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities);
 
 // For example: 'hall' (role client, topics sensor, door; cluster staging).
 std::string certificate_summary(const trust::Certificate& certificate);

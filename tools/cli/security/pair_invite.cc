@@ -172,7 +172,6 @@ Result<trust::Authority> prepare_authority(const Options& options, trust::Certif
                                   "; to change the role or the topics of that machine, leave out "
                                   "--name here, and add --replace there");
   }
-  tell_needed_release(wanted, folder->file().previous().has_value());
   return signer;
 }
 

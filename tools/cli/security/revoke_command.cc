@@ -133,7 +133,6 @@ std::string confirmation_lines(const std::vector<RevocationState>& states) {
   };
   list(Kind::kConfirmed, "Confirmed: ");
   list(Kind::kRevoked, "Cut off, because revoked: ");
-  list(Kind::kTooOld, "Unable to confirm, because older than release 0.4: ");
   for (const RevocationState& one : states) {
     if (one.is_missing())
       text += "Missing: " + printable(one.name) + ' ' + printable(one.detail) + '\n';
@@ -216,8 +215,7 @@ int run_revoke(const Arguments& arguments) {
       "machine with the authority. \n\n"
       "The command sends the revocation to one node, which passes it on. It then prints which "
       "members have confirmed. The exit code is 1 if a running member, or a node with a data "
-      "directory, lacks the revocation or could not save it. Secure nodes of release 0.3 cannot "
-      "confirm, and are only listed.");
+      "directory, lacks the revocation or could not save it.");
   options.example("headrace revoke workers --node 10.0.0.5:7420");
   options.rest("name");
   options.add()("resend",

@@ -95,9 +95,9 @@ int run_store_backup(const Arguments& arguments) {
     });
   });
   if (!made) return ended(options, made.error());
-  if (freshness.state != State::kFresh) print_warning(freshness.warning());
+  const bool is_stale = freshness.state != State::kFresh;
+  if (is_stale) print_warning(freshness.warning());
   // For `headrace status`, a stale backup is as old as its replica.
-  const bool is_stale = freshness.state == State::kBehind || freshness.state == State::kStopped;
   const auto as_of = is_stale ? freshness.fresh_at : began;
   if (const auto noted = as_of ? note_backup(*data, std::min(*as_of, began)) : Result<void>();
       !noted) {
@@ -111,9 +111,8 @@ int run_store_backup(const Arguments& arguments) {
     Json json{{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}};
     if (replica) json["replica"] = {{"rows", replica->rows}, {"bytes", replica->bytes}};
     if (replica || !freshness.set.empty()) {
-      json["stale"] = freshness.state == State::kUnknown ? Json() : Json(is_stale);
-      json["fresh_at"] =
-          as_of && freshness.state != State::kUnknown ? Json(format_time(*as_of)) : Json();
+      json["stale"] = is_stale;
+      json["fresh_at"] = as_of ? Json(format_time(*as_of)) : Json();
     }
     std::cout << line(json) << '\n';
   } else {

@@ -40,10 +40,6 @@ std::string ReplicaFreshness::warning() const {
              work;
     case State::kStopped:
       return "this host is stopped, so its replica is stale and may lack " + work;
-    case State::kUnknown:
-      return "this host runs release 0.3 and cannot tell whether its replica is stale, so the "
-             "backup may lack " +
-             work;
   }
   return {};
 }
@@ -59,17 +55,13 @@ ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime
                          directory.fresh_at()};
   if (!is_held_by_a_node(data)) return found;
   runtime::Poll poll(kLookEvery, deadline_after(runtime::mono_now(), patience));
-  for (unsigned unnoted = 0;;) {
+  for (;;) {
     const bool is_usable = directory.has_replica().value_or(false) && !directory.damage();
     if (const auto time = directory.fresh_at()) found.fresh_at = time;
     // A time in the future was recorded before the clock was set back.
     const bool is_fresh = found.fresh_at >= began && found.fresh_at <= runtime::wall_now();
     found.state = is_usable && is_fresh ? State::kFresh : State::kBehind;
-    // A new copy lacks the file until the host has opened the copy.
-    unnoted = is_usable && !directory.notes_freshness() ? unnoted + 1 : 0;
-    if (unnoted > 0) found.state = State::kUnknown;
-    if (found.state == State::kFresh || unnoted * kLookEvery > Millis{1'000} || !poll.pause())
-      return found;
+    if (found.state == State::kFresh || !poll.pause()) return found;
   }
 }
 

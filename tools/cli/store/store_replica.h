@@ -18,7 +18,6 @@ struct ReplicaFreshness {
     kFresh,    // Also if the node hosts no set, or is the only host.
     kBehind,   // The host runs, but has not caught up.
     kStopped,  // The host does not run, and the set may have gone on without it.
-    kUnknown,  // The host runs release 0.3.
   };
   State state = State::kFresh;
   std::string set{};                   // The set's name. Empty unless the set has other hosts.

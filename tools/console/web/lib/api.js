@@ -4,7 +4,6 @@ import { redraw } from "./dom.js";
 import { query } from "./links.js";
 
 const TOKEN_KEY = "headrace.page-token";
-const OLD_TOKEN_KEY = "headrace.token"; // Release 0.3 stored the console's own token here.
 const WRONG_TOKEN =
   "The console did not accept the token. A console that was restarted may have a new one.";
 const SIGNED_OUT = "The console has restarted, so this page needs the token again. If you did " +
@@ -34,7 +33,6 @@ export const access = { token: storedToken(), problem: "" };
 
 function storedToken() {
   try {
-    localStorage.removeItem(OLD_TOKEN_KEY);
     return localStorage.getItem(TOKEN_KEY) ?? "";
   } catch {
     return ""; // The browser blocks storage.

@@ -39,7 +39,7 @@ const RANGES = [
 /** @type {View} */
 const FIRST_MINUTES = { span: "10 minutes", bar: "10 seconds", points: 60, width: 1 };
 /** @type {Record<string, string>} */
-const REASONS = { offline: "offline", silent: "no answer", released: "older release" };
+const REASONS = { offline: "offline", silent: "no answer" };
 
 /**
  * Starts the poll, and returns the function that describes the card. The parameter `range` of the

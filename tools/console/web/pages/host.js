@@ -37,7 +37,6 @@ import { troubleItem } from "./troubles.js";
  * @property {Job[]} jobs
  * @property {boolean} more
  * @property {import("./job_parts.js").Owner[]} away
- * @property {number} answer_age
  */
 /** @typedef {{host: string, active: Active | null, at_stake: Losses[], missing: string[]}} Host */
 
@@ -104,7 +103,7 @@ function atStake({ id, unfinished, queues, home_of: homeOf, durable_events: even
 }
 
 /** @param {Host} host @param {ClusterNode[]} nodes */
-function activeJobs({ host, active, missing }, nodes) {
+function activeJobs({ host, active }, nodes) {
   const search = { state: "ACTIVE", worker: host };
   const prefetched =
     nodes.some(({ consumers }) => consumers?.some((one) => one.held > one.running));
@@ -112,12 +111,11 @@ function activeJobs({ host, active, missing }, nodes) {
     text(nodes.find(({ id }) => id === consumer)?.display_name ?? host);
   return card({
     title: "Active jobs",
-    note: [prefetched && "Some of these jobs are prefetched, and wait for a slot. ",
-      active && active.answer_age > 5 && `This list is ${age(active.answer_age)} old.`],
+    note: prefetched && "Some of these jobs are prefetched, and wait for a slot.",
     actions: h("a.button", { href: href("/failures", { worker: host }) }, "Failures on this host"),
   },
   active && missingOwners(active.away.filter(({ name }) => name !== host)),
-  !active ? empty("Not known yet", missing.length === 0 && "The search is in progress.") : table({
+  !active ? empty("Not known") : table({
     label: "Active jobs",
     rows: active.jobs,
     key: ({ id }) => id,

@@ -62,7 +62,7 @@ function deliverySteps(job, names) {
 }
 
 /**
- * An owner node of an older release keeps only the errors and the last start.
+ * A job that an old release has stored has only its errors and its last start.
  * @param {Job} job
  * @param {Names} names
  * @returns {Steps}

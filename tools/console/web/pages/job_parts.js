@@ -125,7 +125,7 @@ export function runTime({ state, started, finished }) {
 export function missingOwners(away) {
   return away.map(({ name, unfinished }) => notice("warning",
     "The jobs of ", link(name, "/host", { name }), " are missing from this page. That node is ",
-    "offline, does not answer, or runs release 0.1.",
+    "offline or does not answer.",
     unfinished !== null && ` It last had ${plural(unfinished, "unfinished job")}.`));
 }
 

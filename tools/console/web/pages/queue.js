@@ -9,10 +9,9 @@ import { Pager } from "../lib/pager.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, relativeTime, text } from "../lib/text.js";
 import { badge, card, empty, facts, loaded, notice, pageHeader, row, stats } from "../lib/ui.js";
+import { missingOwners } from "./job_parts.js";
 import { editLimits } from "./queue_limits.js";
-import {
-  FIGURE_COLUMNS, median, missingFigures, queueBadges, suspendButton,
-} from "./queue_parts.js";
+import { FIGURE_COLUMNS, median, queueBadges, suspendButton } from "./queue_parts.js";
 
 /** @typedef {import("./queue_parts.js").Figures} Figures */
 
@@ -35,7 +34,7 @@ function headline(queue) {
     },
     {
       label: "Failed",
-      value: count(queue.unhandled) + (queue.older_owners.length + queue.away.length > 0 ? "?" : ""),
+      value: count(queue.unhandled) + (queue.away.length > 0 ? "?" : ""),
       href: href("/failures", { queue: queue.name }), note: "not yet retried",
       tone: queue.unhandled > 0 ? "critical" : undefined,
     },
@@ -104,7 +103,7 @@ function partsCard(title, parts, cell) {
 function content(queue, history, pager) {
   const options = Object.entries({ ...queue.options, type: queue.type });
   return [
-    missingFigures(queue),
+    missingOwners(queue.away),
     queue.why && notice("info", "Jobs are waiting: ", sentence(queue.why)),
     headline(queue),
     history,

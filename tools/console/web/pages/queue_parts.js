@@ -4,9 +4,8 @@ import { actionButton } from "../lib/actions.js";
 import { post } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { NONE, age, duration } from "../lib/format.js";
-import { figure, muted, text } from "../lib/text.js";
-import { badge, notice, stateBadge } from "../lib/ui.js";
-import { missingOwners } from "./job_parts.js";
+import { figure, muted } from "../lib/text.js";
+import { badge, stateBadge } from "../lib/ui.js";
 
 /**
  * A queue, or a part of one, as `headrace queue show --json` prints it.
@@ -19,15 +18,6 @@ export function queueBadges({ options, unconsumed }) {
     options.suspended && stateBadge("suspended"),
     options.draining && stateBadge("draining"),
     unconsumed > 0 && badge("No worker", "warning"),
-  ];
-}
-
-/** @param {Figures} answer From /api/queues or /api/queue. */
-export function missingFigures({ away, older_owners: older }) {
-  return [
-    missingOwners(away),
-    older.length > 0 && notice("info", "The counts of failed jobs leave out ",
-      text(older.join(", ")), ". Releases 0.1 and 0.2 do not report this count."),
   ];
 }
 

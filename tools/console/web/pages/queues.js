@@ -6,13 +6,14 @@ import { count, sentence } from "../lib/format.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, muted } from "../lib/text.js";
 import { card, empty, loaded, pageHeader, row } from "../lib/ui.js";
-import { FIGURE_COLUMNS, missingFigures, queueBadges, suspendButton } from "./queue_parts.js";
+import { missingOwners } from "./job_parts.js";
+import { FIGURE_COLUMNS, queueBadges, suspendButton } from "./queue_parts.js";
 
 /**
- * @param {{queues: import("./queue_parts.js").Figures[], older_owners: string[], away: object[]}} answer
+ * @param {{queues: import("./queue_parts.js").Figures[], away: object[]}} answer
  */
-function queueTable({ queues, older_owners: older, away }) {
-  const complete = older.length === 0 && away.length === 0;
+function queueTable({ queues, away }) {
+  const complete = away.length === 0;
   return table({
     label: "Queues", rows: queues, key: (queue) => queue.name,
     columns: [
@@ -59,7 +60,7 @@ export default function queues(page) {
   return () => [
     pageHeader({ title: "Queues" }),
     loaded(listed, (answer) => [
-      missingFigures(answer),
+      missingOwners(answer.away),
       card({ title: "All queues", note }, queueTable(answer)),
     ]),
     card({ title: "Tags in progress", actions: answerAge(tags) }, loaded(tags, tagTable)),
