@@ -54,8 +54,8 @@ class RunningJob:
         """The number of this attempt, from 1."""
 
     @property
-    def is_last_attempt(self) -> bool | None:
-        """Whether a failure ends the job, or `None` if the owner node runs 0.3 or older."""
+    def is_last_attempt(self) -> bool:
+        """Whether a failure ends the job."""
 
     @property
     def deliveries(self) -> int:
@@ -293,7 +293,7 @@ class Jobs:
         """Adds all jobs of a workflow in one commit, and returns the root's handle.
 
         If a job has the root's `id` or holds its `unique` key, nothing is stored. The errors are
-        those of `add()`. An owner node that runs 0.3 or older causes `Unreachable`.
+        those of `add()`.
         """
 
     def _add_workflow_later(

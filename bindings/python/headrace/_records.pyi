@@ -307,7 +307,7 @@ class Member:
 
     @property
     def protocol_level(self) -> int:
-        """A number that grows with the features of the member's release, or 0 if it is unknown."""
+        """The version of the protocol that the member speaks, or 0 if it is unknown."""
 
     @property
     def has_store(self) -> bool:

@@ -82,5 +82,5 @@ class Replicas:
     def dissolve(self, name: str, heir: str, *, timeout: Seconds = 600.0) -> None:
         """Ends the set, and hands its jobs and its queues over to the node `heir`.
 
-        The finished jobs move with their results, unless `heir` runs a release before 0.6.
+        The finished jobs move with their results.
         """

@@ -213,7 +213,7 @@ class QueueConsumer:
     """The end of its pause, if it is a command worker that failed while others succeeded."""
     reason: str = ""
     """Why it gets no jobs of this queue: `"drained"`, `"suspended"`, `"nodes"`, `"queues"`,
-    `"limit"` or `"isolation"`. Empty if it gets jobs, and at an owner of release 0.5 or earlier."""
+    `"limit"` or `"isolation"`. Empty if it gets jobs."""
     why: str = ""
     """The same reason as a clause, for people."""
 

@@ -54,7 +54,6 @@ class _Tracing:
         self._tracer = trace.get_tracer("headrace", __version__, provider, _SCHEMA)
         self._parent = parent
         self._provider = provider
-        self._has_warned = False
 
     def warn_of_other_settings(self, provider: trace.TracerProvider | None, parent: str) -> None:
         """A later call that leaves a setting at its default does not ask for a change."""
@@ -134,20 +133,8 @@ class _Tracing:
                 received = trace.set_span_in_context(trace.INVALID_SPAN, received)
         else:
             links = None
-            if is_job and message.is_last_attempt is None:
-                self._warn_of_old_owner(message)
         name = f"process {template or topic}"
         return self._tracer.start_span(name, received, _CONSUMER, attributes, links), received
-
-    def _warn_of_old_owner(self, job: RunningJob) -> None:
-        if not self._has_warned:
-            self._has_warned = True
-            _log.warning(
-                "task.trace_unavailable",
-                "the owner node of job %s runs a release before 0.4 and stores no headers, so each "
-                "of its jobs begins a new trace; upgrade that node",
-                job.id,
-            )
 
 
 class _EnqueueSpan:

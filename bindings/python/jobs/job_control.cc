@@ -19,8 +19,6 @@ void set_states(JobFilter& filter, py::handle value) {
   for (const auto& name : one_or_many(value, "state"))
     filter.states.push_back(take(parse_job_state(name)));
   if (filter.states.empty()) raise_invalid("state: name at least one, or give None for any");
-  if (filter.states.size() == 1)
-    filter.state = std::exchange(filter.states, {}).front();  // Release 0.1 has only `state`.
 }
 
 // Refuses an empty string, which would match all jobs.

@@ -66,7 +66,7 @@ std::optional<std::string> set_options(JobSpec& spec, const py::dict& options) {
   return {};
 }
 
-// The options of outbox.add(), in the forms that the relays of all releases read.
+// The options of outbox.add(), in the forms that a relay reads.
 py::dict row_options(const py::dict& options) {
   JobSpec spec;
   for (const auto& [key, given] : options) {

@@ -32,7 +32,7 @@ Outcome outcome_of(JobInfo finished) {
     return std::make_unique<JobInfo>(std::move(finished));
   }
   if (!finished.result) return Value{};
-  // Release 0.1 ignores the limit, and so does the program's own node for a job of level memory.
+  // The program's own node ignores the limit for a job of level memory.
   if (!encode(*finished.result, kSmallResultBytes)) return UnreadOutcome{};
   return std::move(*finished.result);
 }

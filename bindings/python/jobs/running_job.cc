@@ -25,7 +25,7 @@ struct Run {
         payload(job.payload()),
         attempt(job.attempt()),
         deliveries(job.deliveries()),
-        is_last_attempt(job.is_last_attempt()),
+        is_last_attempt(job.is_last_attempt().value_or(false)),
         added(job.added()),
         key(job.key()),
         last_error(job.last_error()) {}
@@ -39,7 +39,7 @@ struct Run {
   std::string_view topic;  // in what `hold` keeps
   BytesView payload;
   unsigned attempt, deliveries;
-  std::optional<bool> is_last_attempt;
+  bool is_last_attempt;
   WallTime added;
   std::string_view key, last_error;
   py::object params{};  // null until somebody asks
@@ -233,7 +233,7 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("attempt", [](const Run& run) { return run.attempt; })
       .def_property_readonly(
           "is_last_attempt",
-          [](const Run& run) { return run.is_last_attempt ? py::object(py::bool_(*run.is_last_attempt)) : py::none(); })
+          [](const Run& run) { return run.is_last_attempt; })
       .def_property_readonly("deliveries", [](const Run& run) { return run.deliveries; })
       .def_property_readonly(
           "stopping", [](const Run& run) { return !run.live || run.live->stopping(); })

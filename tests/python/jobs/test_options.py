@@ -255,7 +255,7 @@ def test_a_row_cannot_have_the_level_memory_or_an_id_among_its_options(node, dat
     assert database.execute("SELECT state FROM headrace_outbox").fetchall() == [("DEAD",)] * 2
 
 
-def test_the_outbox_writes_the_forms_that_released_relays_read(database):
+def test_the_outbox_writes_the_forms_that_relays_read(database):
     outbox.add(database, "work", priority="7", delay="1m", level="os", tags="a", expires=FAR)
     [(text,)] = database.execute("SELECT options FROM headrace_outbox").fetchall()
     assert json.loads(text) == dict(priority=7, delay=60, tags=["a"], expires=FAR.isoformat())

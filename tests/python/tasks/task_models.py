@@ -1,7 +1,4 @@
-"""Models for which the stored form alone is not enough, and models that must not be refused.
-
-Release 0.3.0 also imports this module, as the app of a worker and of a producer.
-"""
+"""Models for which the stored form alone is not enough, and models that must not be refused."""
 
 import threading
 from collections import OrderedDict
@@ -155,7 +152,7 @@ CASES = EQUAL_IN_0_3 | {
     "any_nested": (Audits, Audits(by_id={7: Audit(details=MORE)}, labels=("a",))),
     "default_that_a_validator_changes": (list[Person], [Person()]),
 }
-# These results have no place for corrections that release 0.3.0 would ignore.
+# These results have no place for corrections that their model would ignore.
 ALL_SET_IN_A_RESULT = ("unset_forbid", "unset_allow", "unset_in_root")
 
 app = headrace.App("models")

@@ -4,7 +4,6 @@ import sqlite3
 import threading
 import time
 from contextlib import closing
-from types import SimpleNamespace
 
 import headrace
 import pytest
@@ -204,15 +203,6 @@ def test_the_checks_run_while_no_greenlet_can():
         """
     )
     assert done.stdout == "True\n", done.stderr
-
-
-def test_only_owners_before_release_0_4_are_named_as_too_old(caplog):
-    members = [
-        SimpleNamespace(name=release, version=release, state="alive", has_store=True)
-        for release in ("0.1", "0.2", "0.3.0", "0.4.0", "0.10.0", "0.30.1", "1.0.0", "10.1.0", "")
-    ]
-    records._warn_of_old_owners(SimpleNamespace(members=lambda: members))
-    assert ": 0.1, 0.2, 0.3.0; upgrade" in caplog.text
 
 
 def test_a_missing_queue_does_not_refuse_the_job(node):

@@ -2,7 +2,6 @@
 
 import headrace
 import pytest
-from headrace._tasks.packing import pack_for_batch
 from processes import Daemon
 from waiting import wait_for
 
@@ -33,11 +32,3 @@ def test_a_batch_is_repeated_with_the_id_of_its_error(tmp_path):
             with pytest.raises(headrace.Invalid, match="same calls"):
                 again.enqueue_many(calls)
             assert len(stored()) == 2
-
-
-def test_a_repeat_is_packed_for_an_older_node_like_the_first_add():
-    arguments, large = {"data": bytes(800_000)}, {"queue": "large"}
-    first = pack_for_batch("size", (arguments, large))
-    repeat = pack_for_batch("size", (arguments, {**large, "id": "5" * 32}))
-    assert "payload" in first[1]
-    assert repeat == (first[0], {**first[1], "id": "5" * 32})

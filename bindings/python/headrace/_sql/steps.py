@@ -72,7 +72,7 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
         (*forms, *map(str.upper, forms)),
         selects=True,
     )
-    found = [(_text(state), explain_row_error(_text(error))) for state, error in rows]
+    found = [(_text(state), _text(error)) for state, error in rows]
     # If a failed job was added again, its pending row describes the current state.
     return max(found, key=lambda row: row[0] == "PENDING", default=None)
 
@@ -80,20 +80,6 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
 def says_id_is_taken(error: str, id: str) -> bool:
     """Reads the error of a DEAD row. The table has no column for a reason, so the text is fixed."""
     return error.startswith(f"the id {id} belongs to")
-
-
-def explain_row_error(error: str) -> str:
-    """Names the cause if a relay has marked a row DEAD only because the relay is too old."""
-    if re.fullmatch("option .headers.: a job has no such option", error):
-        unknown = "the headers of a job, which tracing adds too"
-    elif re.fullmatch("kind .workflow.: give event or job", error):
-        unknown = "workflows"
-    else:
-        return error
-    return (
-        f"{error}; the relay runs a release before 0.4, which does not know {unknown}; upgrade all "
-        "relays, and then set the row's state to PENDING"
-    )
 
 
 def _text(cell: str | bytes | None) -> str:

@@ -24,23 +24,12 @@ _IN_PAYLOAD = {"as": "payload"}
 _DIGEST = "#digest"  # When an ID is reused, the owner compares only the size of the payloads.
 _OVERFLOW = "#payload"  # A result can be slightly larger than a payload, and so can the arguments.
 _PAYLOAD_BYTES = 16 << 20  # limits::kJobPayloadBytes
-_CHUNK_BYTES = 256 << 10  # limits::kChunkBytes
 
 
 def pack(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:
     """Returns the parameters and the options to send. The options may include `payload`."""
     marked = _marked(topic, params, options)
     return _in_payload(topic, params, options) if exceeds_params(marked) else (marked, options)
-
-
-def pack_for_batch(topic: str, call: _Call) -> _Call:
-    """Moves the arguments to the payload if they then travel outside the batch's message."""
-    params, options = call
-    if is_packed(params):
-        return call
-    # Only the repeat of a batch has IDs, and its parameters must equal those of the first add.
-    params, packed = _in_payload(topic, params, {k: v for k, v in options.items() if k != "id"})
-    return (params, {**options, **packed}) if len(packed["payload"]) > _CHUNK_BYTES else call
 
 
 def _in_payload(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:

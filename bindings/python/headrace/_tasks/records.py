@@ -21,7 +21,6 @@ _native: Any = _headrace
 
 _PREFIX = "$task."  # kTaskRecords in core/queue/task_table.h
 _LONGEST_NAME = 255
-_OLD_RELEASES = ("0.1", "0.2", "0.3")
 # Only an owner node applies these options, so no job carries them.
 _OWNER_OPTIONS = (*BACKOFF_KEYWORDS, "on_failure")
 _CHECK_EVERY = 1.0
@@ -53,9 +52,6 @@ def declare(
             "not get them, and their backoff and failure hooks may not apply: %s",
             error,
         )
-    if any(wanted.values()):
-        only_at_owner = any(name in one for one in wanted.values() for name in _OWNER_OPTIONS)
-        _warn_of_old_owners(node, only_at_owner)
     keep_checking(
         "the task options", lambda: _store(wanted, node, external, overrule=False), _CHECK_EVERY
     )
@@ -155,30 +151,3 @@ def is_running(worker: object, node: Node) -> bool:
     except Forbidden:  # Workers with the role worker would otherwise overrule each other forever.
         pass
     return True
-
-
-def _warn_of_old_owners(node: Node, has_owner_options: bool = False) -> None:
-    names = [
-        member.name
-        for member in node.members()
-        if member.state == "alive" and member.has_store and _is_old(member.version)
-    ]
-    if names:
-        _log.warning(
-            "task.options_not_applied",
-            "these nodes run a release before 0.4, so a job that is added there by its topic does "
-            "not get the options of its task: %s; upgrade the nodes, or pass the options with "
-            "each such job",
-            ", ".join(sorted(names)),
-        )
-    if names and has_owner_options:
-        _log.warning(
-            "task.owner_too_old",
-            "these nodes run a release before 0.4, so their jobs call no failure hook and have the "
-            "backoff of their queue instead of their task: %s; upgrade the nodes",
-            ", ".join(sorted(names)),
-        )
-
-
-def _is_old(version: str) -> bool:
-    return ".".join(version.split(".")[:2]) in _OLD_RELEASES

@@ -6,13 +6,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
-from .._headrace import Closed, Full, Invalid, OutcomeUnknown, RunningJob
-from .._reasons import BATCH_TOO_LARGE, reason_of
+from .._headrace import Closed, Full, OutcomeUnknown, RunningJob
 from .._types import Params
 from .._workflow_spec import WorkflowSpec
 from . import unconfirmed
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
-from .packing import pack_for_batch
 
 Options = Mapping[str, Any]
 Call = tuple[Params, Options]
@@ -70,8 +68,6 @@ class DirectRoute(Route):
     def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         try:
             handles = self._source.client.jobs.add_many(_specs(topic, calls), timeout=None)
-        except Invalid as error:
-            return self.add_many(topic, smaller_batch(topic, calls, error))
         except OutcomeUnknown as error:
             unconfirmed.remember(error, len(calls))
             raise
@@ -83,8 +79,6 @@ class DirectRoute(Route):
         client, specs = self._source.client, _specs(topic, calls)
         try:
             handles = await in_order(client, client.jobs._add_many_later, specs, timeout=None)
-        except Invalid as error:
-            return await self.aadd_many(topic, smaller_batch(topic, calls, error))
         except OutcomeUnknown as error:
             unconfirmed.remember(error, len(calls))
             raise
@@ -100,18 +94,6 @@ class DirectRoute(Route):
         client = self._source.client
         handle = await in_order(client, client.jobs._add_workflow_later, workflow, timeout=None)
         return StoredJob(self._source, handle.id, handle)
-
-
-def smaller_batch(topic: str, calls: list[Call], error: Invalid) -> list[Call]:
-    """Returns a refused batch with its large arguments in payloads, or raises the error.
-
-    A node of release 0.5 has more room for payloads than for parameters.
-    """
-    if reason_of(error) == BATCH_TOO_LARGE:
-        if (packed := [pack_for_batch(topic, call) for call in calls]) != calls:
-            return packed
-        error.args = (f"cannot enqueue {topic}: {error}",)
-    raise error
 
 
 def _specs(topic: str, calls: list[Call]) -> list[Any]:

@@ -216,7 +216,7 @@ class Workflow(Generic[R_co]):
             Invalid: The workflow has more than 120,000 jobs, 1,000 levels or 32 MiB, or a job other
                 than the root has `id` or `unique`.
             Full: A queue has no room for the whole workflow.
-            Unreachable: No node listens at the app's endpoint, or that node runs 0.3 or older.
+            Unreachable: No node listens at the app's endpoint.
         """
         spec = self._timed_spec(delay, not_before, deadline)
         job = self._root.route(self._db, self._now).add_workflow(spec)

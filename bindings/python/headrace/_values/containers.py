@@ -163,7 +163,7 @@ class Entries(Converter):
         self.cls = cls
         self._key = _TEXT_KEY if isinstance(key, Untyped) else key
         self._value = value
-        # Release 0.4 would sort a map by key.
+        # An OrderedDict is stored as pairs, which keep their order.
         self._as_map = self._key.is_text and cls is not OrderedDict
         self._loose_key = _PLAIN_KEY if isinstance(key, Untyped) else key
         self._loose_value = _LOOSE if isinstance(value, Untyped) else value

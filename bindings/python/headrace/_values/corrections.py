@@ -2,14 +2,14 @@
 
 The JSON form of a model does not say which fields were unset, nor the types of the values in a
 field of type Any. The sender reads the form back, and attaches what is missing as corrections. The
-form itself stays as selectors and release 0.3.0 expect it.
+form itself stays as selectors expect it.
 
 A correction is an action with the path of a part of the model, and never holds a value. The actions
 are `{"unset": NAMES}` for a model, `{"type": NAME}` for a value, and `{"key": NAME}` for the type
 of the key under which the part is found.
 
 A map holds its corrections under `KEY`, and a list in a last item `{KEY: ...}`. The corrections of
-arguments then move to the parameter `KEY`, which release 0.3.0 ignores. A result has no such place.
+arguments then move to the parameter `KEY`. A result has no such place.
 """
 
 from __future__ import annotations

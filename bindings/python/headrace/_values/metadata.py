@@ -1,7 +1,7 @@
 """What a job's parameters say beside the arguments, such as the order of dicts.
 
-Each entry is a group `[{NAME: VALUE}]` in the parameter `$corrections`. Release 0.4 ignores such a
-group, because it has no path, and lets limited credentials set that parameter. See
+Each entry is a group `[{NAME: VALUE}]` in the parameter `$corrections`. Such a group has no path,
+so it is no correction. Limited credentials may set that parameter. See
 docs/internals/jobs.md for the entries.
 """
 

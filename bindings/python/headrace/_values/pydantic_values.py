@@ -129,7 +129,7 @@ class Model(Converter):
             raise self._mismatch(error) from None
 
     def _can_attach(self, form: Any, arrived: Any, corrections: list[Correction]) -> bool:
-        """Release 0.3.0 passes the corrections of a result to the model, which must ignore them."""
+        """A result holds its corrections itself, so the model must be able to ignore them."""
         if not self._for_result or not can_attach(form):
             return can_attach(form)
         with suppress(Exception):

@@ -53,12 +53,12 @@ class Assignment:
     max_memory: int | None
     drain: float
     log_level: str | None
+    reports_edits: bool
     file_limit: int | None = None  # The soft limit of open files. None keeps the parent's limit.
     node_key: str = ""
-    marks_file: int | None = None  # A descriptor. A parent of release 0.4 passes none.
+    marks_file: int = -1  # A descriptor, which is set when the child starts.
     limits: dict[str, int] = dataclasses.field(default_factory=dict)  # Of the whole worker.
     index: int = 0
-    reports_edits: bool = False  # A parent of release 0.5 does not know the word EDITED.
 
     def to_line(self) -> str:
         return json.dumps(dataclasses.asdict(self))

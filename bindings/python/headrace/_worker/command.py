@@ -43,7 +43,6 @@ from .nodes import open_node
 from .options import Options, parse
 from .outcomes import Outcomes
 from .printable import printable
-from .queue_limits import check_owners
 from .queue_names import warn_of_unused_queues
 from .relays import relaying
 from .service import Service
@@ -218,8 +217,6 @@ def _run(
             _check_may_consume(node, topic)
         if options.burst and child_keywords["leaf"]:
             _check_may_count_jobs(node)
-        if options.limit:
-            check_owners(node)
         warn_of_unused_queues(options, app, node)
         _create_queues(options, app, node)
         app.declare_tasks(node)

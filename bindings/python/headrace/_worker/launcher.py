@@ -80,7 +80,7 @@ class Launcher:
 
 
 def _choose(at_start: str, now: str) -> str:
-    """Prefers a file that exists, because release 0.3 used the application's directory."""
+    """Takes the path in the application's new directory only if the file exists only there."""
     is_elsewhere = os.path.exists(now) and not os.path.exists(at_start)
     return os.path.abspath(now) if is_elsewhere else at_start
 

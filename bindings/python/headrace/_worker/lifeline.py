@@ -8,7 +8,7 @@ import os
 import signal
 from collections.abc import Iterator
 
-from .._headrace import _memory_file, _track_programs
+from .._headrace import _track_programs
 
 
 def die_with_parent(lifeline: int) -> None:
@@ -28,15 +28,14 @@ def die_with_parent(lifeline: int) -> None:
 
 
 @contextlib.contextmanager
-def tracking_programs(lifeline: int, marks: int | None) -> Iterator[None]:
+def tracking_programs(lifeline: int, marks: int) -> Iterator[None]:
     """Extends each kill to the jobs' programs outside the process group.
 
     The kernel cannot find those programs, so a native thread takes over the lifeline. The kernel
     only has to wake this process if it is stopped.
     """
-    file = _memory_file() if marks is None else marks
-    _track_programs(file, lifeline)
-    os.close(file)
+    _track_programs(marks, lifeline)
+    os.close(marks)
     fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGCONT)
     try:
         yield

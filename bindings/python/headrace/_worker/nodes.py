@@ -10,7 +10,6 @@ import time
 from typing import Any
 
 from .. import _log
-from .._connect import connect
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _StoreList
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
@@ -77,7 +76,6 @@ def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[No
     patience = _JOIN_WITHIN + 4 * stores.time_to_reach
     if keywords["leaf"]:
         return _open_leaf(keywords, patience, runs_jobs=options.foreground), keywords
-    _check_release(options, endpoint, patience)
     node = open_on_admitted_ports(keywords, lambda chosen: Node(**chosen))
     try:
         node.wait_ready(patience)
@@ -106,19 +104,6 @@ def _open_leaf(keywords: dict[str, Any], patience: float, runs_jobs: bool) -> No
             "all its ports at the address that `headrace members` shows"
         ) from None
     return node
-
-
-def _check_release(options: Options, endpoint: str, patience: float) -> None:
-    """Refuses a node of release 0.1 or 0.2, which would dispatch the jobs of only one task."""
-    with connect(endpoint, **_link_keywords(options)) as client:
-        client.members(timeout=patience)  # The client then knows what the node supports.
-        try:
-            client.metrics(timeout=patience)
-        except Unreachable:
-            raise WorkerError(
-                f"the node at {endpoint} runs release 0.1 or 0.2, which cannot serve this worker; "
-                "upgrade that node first"
-            ) from None
 
 
 def _open_store(

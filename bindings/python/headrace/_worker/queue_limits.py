@@ -6,11 +6,7 @@ import dataclasses
 from collections.abc import Mapping
 
 from .. import _process_index
-from .._headrace import Node
 from .channel import Assignment
-from .errors import WorkerError
-
-_LEVEL_WITH_LIMITS = 5
 
 
 def limits_tag(limits: Mapping[str, int], index: int = 0, processes: int = 1) -> dict[str, str]:
@@ -33,14 +29,3 @@ def for_process(given: Assignment, index: int, processes: int) -> Assignment:
         environment=given.environment | {_process_index.VARIABLE: str(index)},
         node_keywords=given.node_keywords | {"tags": tags},
     )
-
-
-def check_owners(node: Node) -> None:
-    """An older owner sends a process more jobs than its share, and they delay other jobs."""
-    for member in node.members():
-        is_older = 0 < member.protocol_level < _LEVEL_WITH_LIMITS
-        if member.has_store and member.state == "alive" and is_older:
-            raise WorkerError(
-                f"--limit needs release 0.5 at each store, but {member.name} "
-                f"runs {member.version}; upgrade that node first"
-            )

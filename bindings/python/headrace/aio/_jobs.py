@@ -54,7 +54,7 @@ class RunningJob:
         return self._sync.attempt
 
     @property
-    def is_last_attempt(self) -> bool | None:
+    def is_last_attempt(self) -> bool:
         return self._sync.is_last_attempt
 
     @property

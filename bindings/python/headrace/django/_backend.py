@@ -18,7 +18,7 @@ from .. import outbox
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
 from .._sql.connections import run
-from .._sql.steps import explain_row_error, insert
+from .._sql.steps import insert
 from .._task_options import only_job_options, options_to_send, with_defaults
 from .._tasks.app import App
 from .._tasks.outbox import timed_job_row
@@ -147,7 +147,7 @@ class Backend(BaseTaskBackend):
         call = _calls.with_large_arguments(json.loads(params or "{}"), lambda: payload or b"")
         result = self._new_result(id, topic, call, _now())
         if state == "DEAD":
-            result.errors.append(_results.failure_without_exception(explain_row_error(error)))
+            result.errors.append(_results.failure_without_exception(error))
             _results.update(result, status=_results.Status.FAILED)
         return result
 

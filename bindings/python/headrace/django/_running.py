@@ -65,7 +65,6 @@ class _Attempt:
         passed: object,
         params: dict[str, Any],
     ) -> None:
-        self._backend = backend
         self._watcher = watcher
         self._job = job = current_job()
         self._function = task.func
@@ -126,8 +125,8 @@ class _Attempt:
             return  # The job has finished, so READY could follow another worker's final signal.
         if info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
             self._finish(Status.SUCCESSFUL, is_confirmed=True, _return_value=value)
-        # The parent process reports a failed job, unless the owner does not mark last attempts.
-        elif not run.has_failed_job(info) or self._job.is_last_attempt is None:
+        # The parent process reports a failed job.
+        elif not run.has_failed_job(info):
             is_final = info.finished is not None and run.is_latest(info)
             self._sender.send_failure(info, info.error, is_final)
         connections.close_all()  # A receiver may have opened one.
@@ -140,7 +139,11 @@ class _Attempt:
         reason, cause = self._job.stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
             return  # The process is about to be killed, so its parent sends the signal.
-        if reason == "soft_time_limit" and isinstance(cause, HandBack) and self._is_last():
+        if (
+            reason == "soft_time_limit"
+            and isinstance(cause, HandBack)
+            and self._job.is_last_attempt
+        ):
             return  # The node fails the attempt, and the parent process reports the job's end.
         if reason == "stopped":  # No attempt follows, whatever the exception is.
             self._result.errors.append(_results.task_error(exception))
@@ -153,7 +156,7 @@ class _Attempt:
         self._result.errors.append(error)
         with suppress(Error):  # The attempt no longer counts, or the checkpoints are full.
             _results.save_failure(self._job, error, self._worker, self._started)
-        is_final = ends_job(cause, self._is_last())
+        is_final = ends_job(cause, self._job.is_last_attempt)
         if is_final and _has_refused_arguments(self._function, exception):
             # If no worker with other code is left, the parent process sends the final signal.
             self._finish(Status.READY)
@@ -172,13 +175,6 @@ class _Attempt:
         except JobFailed as error:  # Django's receiver logs the exception that is being handled.
             self._result.errors.append(_results.failure_without_exception(str(error)))
             self._finish(Status.FAILED)
-
-    def _is_last(self) -> bool:
-        if self._job.is_last_attempt is not None:
-            return self._job.is_last_attempt
-        # An unlimited number of attempts is no int.
-        most = str(self._backend.task_options(self._result.task)["max_attempts"])
-        return most.isdecimal() and self._job.attempt >= int(most)
 
     def _finish(self, status: Any, is_confirmed: bool = False, **fields: object) -> None:
         finished = None if status == Status.READY else datetime.now(timezone.utc)
@@ -205,7 +201,7 @@ class _Attempt:
     def _revise(self, sent: Any) -> None:
         """Sends a new signal if a stop or the time limit has outdated `sent` in its receivers."""
         reason = self._job.stop_reason
-        after_failure = Status.FAILED if self._is_last() else Status.READY
+        after_failure = Status.FAILED if self._job.is_last_attempt else Status.READY
         if reason == "stopped" and sent != Status.FAILED:
             self._finish_stopped()
         elif reason == "time_limit" and sent != after_failure:

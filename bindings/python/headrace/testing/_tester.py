@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from .. import _headrace
-from .._headrace import Invalid, JobFailed, Node, RunningJob, Timeout
+from .._headrace import JobFailed, Node, RunningJob, Timeout
 from .._job_context import running
 from .._reports import WorkflowCounts
 from .._sql.workflow_row import make_workflow_row
@@ -20,7 +20,7 @@ from .._tasks.interception import LocalApp
 from .._tasks.jobs import JobRef
 from .._tasks.names import import_modules
 from .._tasks.outbox import check_db, job_row
-from .._tasks.routes import Call, FollowUpRoute, Options, Route, _specs, smaller_batch
+from .._tasks.routes import Call, FollowUpRoute, Options, Route, _specs
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
 from ._client import CollectedJobs, IsolatedNode
@@ -163,10 +163,8 @@ class _MemoryRoute(Route):
 
     def _checked_jobs(self, topic: str, calls: list[Call], is_async: bool) -> list[QueuedJob]:
         if self._db is None:
-            try:  # In a worker, a task has a node instead of a client.
-                _native._check_jobs(_specs(topic, calls), running.get() is None)
-            except Invalid as error:
-                return self._checked_jobs(topic, smaller_batch(topic, calls, error), is_async)
+            # In a worker, a task has a node instead of a client.
+            _native._check_jobs(_specs(topic, calls), running.get() is None)
         else:
             check_db(self._db, is_async, "enqueue")
             for call in calls:
