@@ -1,7 +1,7 @@
 """A program with an embedded node, which runs on one machine of a test and prints JSON events.
 
 Every job and event has different contents. The sender and the receiver each print a digest of the
-contents, so the test can compare the two. The program also runs on the released Python packages.
+contents, so the test can compare the two.
 
 Commands on standard input:
   hold     Job handlers wait before they return.
@@ -167,7 +167,7 @@ def main():
             node.subscribe(f"{TOPIC}.event", program.receive_event)
             senders.append(start(program.publish_events))
         start(program.obey)
-        say("ready", id=node.id, package=headrace.__file__)
+        say("ready", id=node.id)
         node.run()
         program.stopping.set()
         for sender in senders:

@@ -85,7 +85,7 @@ class PayloadArrays final {
   std::size_t size_ = 0;
 };
 
-// One attempt at writing a value. The first attempt writes each vector as a list, like release 0.5.
+// One attempt at writing a value. The first attempt writes each vector as a list.
 // If the value then exceeds its limit, a compact attempt writes the long vectors as arrays.
 class Writer final {
  public:

@@ -83,7 +83,7 @@ struct ClientOptions {  // How a Client finds its node and connects.
 
 // How a node listens. A worker uses these values to listen like the node that it joins.
 struct Listening {
-  // "*" or a numeric address. Empty for a node of release 0.1 or 0.2, which does not report it.
+  // "*" or a numeric address.
   std::string host{};
   bool lan = false;                // The node's NodeOptions::lan.
   std::string security = "plain";  // As Member::security.
@@ -204,8 +204,7 @@ class Client {
   // subscribe() receives the same events as Node::subscribe(). on() claims events from less
   // specific registrations, like Node::on(). `topic` may be a wildcard pattern. Both block until
   // the node has made the registration. A client cannot use the options `durable` (kNoStore) and
-  // `evaluate` (kInvalid). `evaluator` is refused for a limited credential (kForbidden), and if the
-  // node is older than release 0.5 (kUnreachable).
+  // `evaluate` (kInvalid). `evaluator` is refused for a limited credential (kForbidden).
   Result<ClientSubscription> subscribe(std::string topic, OnOptions options = {},
                                        Millis timeout = Millis{5000});
   Result<ClientSubscription> on(std::string topic, OnOptions options = {},
@@ -262,7 +261,7 @@ class Client {
 // host is that machine's name. See docs/operations/hosts.md.
 // A leaf gets no address. A credential with the role worker sets `leaf`.
 // kInvalid: the node could not connect to a worker with your `insecure` or `credential`, or a leaf
-// has an option for listening. kProtocol: the node's release serves no leaves.
+// has an option for listening.
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options = {});
 
 }  // namespace headrace

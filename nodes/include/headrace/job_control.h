@@ -55,7 +55,7 @@ class JobControl {
   Result<bool> stop(JobId id, Millis timeout = Millis{30000});
   // A job is not stopped if its kill is requested, but is not possible.
   // - kInvalid: the job's worker cannot kill its work (see ConsumerOptions::kills_work).
-  // - kUnreachable: the worker is offline, or the owner or a forwarding node runs an older release.
+  // - kUnreachable: the worker is offline.
   // A workflow's other jobs are stopped in any case. kOutcomeUnknown: one of them cannot be killed.
   Result<bool> stop(JobId id, const StopOptions& options, Millis timeout);
 
@@ -82,11 +82,10 @@ class JobControl {
 
   // Changes a job that is QUEUED or DELAYED, and returns false for any other job. A parent that
   // waits for its parts ignores `run_now`, so the result is false unless it gets a priority.
-  // kUnreachable: the owner or a forwarding node runs an older release.
   Result<bool> change(JobId id, const JobChange& change, Millis timeout = Millis{30000});
   // The same for all matching jobs. If the filter has no state, a change without a priority selects
-  // only DELAYED jobs. The jobs of an older owner count as refused. So do jobs that are still on
-  // their way to another owner after `timeout`.
+  // only DELAYED jobs. Jobs that are still on their way to another owner after `timeout` count as
+  // refused.
   Result<JobTally> change_all(const JobFilter& filter, const JobChange& change,
                               Millis timeout = Millis{30000});
 

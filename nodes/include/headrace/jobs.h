@@ -43,8 +43,7 @@ struct ConsumerOptions {
   // receives more when that number falls to `lwm`, which requires `hwm` and must be lower. Unset:
   // chosen automatically. See docs/guides/queues.md.
   std::optional<unsigned> hwm{}, lwm{};
-  // Further topics or wildcard patterns, whose jobs share the consumer's slots. An owner node that
-  // runs release 0.1 or 0.2 serves only one of a consumer's patterns.
+  // Further topics or wildcard patterns, whose jobs share the consumer's slots.
   std::vector<std::string> more_topics{};
   // Calls the handler on one thread, instead of starting a thread for each slot. Use it for a
   // handler that calls RunningJob::defer() and returns without blocking.
@@ -78,8 +77,8 @@ class JobOutcome {
   // This attempt failed, and the job becomes GIVEN_UP even if it has attempts left.
   static JobOutcome give_up(std::string why, std::string traceback = {});
   // This worker cannot run the job, for example because a program is missing here. The job goes to
-  // a worker that has not tried it, without counting an attempt. If no such worker is left, or the
-  // owner node runs release 0.1 or 0.2, `otherwise` applies: fail(), give_up() or cancel().
+  // a worker that has not tried it, without counting an attempt. If no such worker is left,
+  // `otherwise` applies: fail(), give_up() or cancel().
   static JobOutcome try_elsewhere(JobOutcome otherwise);
 
   // Requeues the job without counting an attempt. Return this if you stop early because
@@ -116,7 +115,7 @@ class RunningJob {
   const ParamSet& params() const;
   BytesView payload() const;
   unsigned attempt() const;  // 1 for the first attempt.
-  // Whether a failure of this attempt ends the job. Unset if the owner runs release 0.3 or older.
+  // Whether a failure of this attempt ends the job. Always has a value.
   std::optional<bool> is_last_attempt() const;
   unsigned deliveries() const;  // See JobInfo::deliveries.
   WallTime added() const;
@@ -168,8 +167,7 @@ class RunningJob {
   // Adds a follow-up job atomically with this job's success, at this job's owner node. Does not
   // block. The returned ID names no job until then, and never does if this attempt does not succeed
   // or another job holds the deduplication key. `spec.id` must be unset. kFull: the attempt would
-  // add more than 100,000 items or 32 MiB (limits::kOutputJobs, kOutputBytes). If the owner node
-  // runs release 0.2 or 0.3, the limits are 10,000 items and 16 MiB.
+  // add more than 100,000 items or 32 MiB (limits::kOutputJobs, kOutputBytes).
   Result<JobId> add(JobSpec spec);
 
   // Like add() for each job, but adds none of the jobs if it fails.
@@ -314,7 +312,6 @@ class Jobs : public JobControl {
 
   // Like add(), but stores all jobs of the workflow or none, in one commit at Level::kDisk. Returns
   // the root's handle. If the root's ID or deduplication key exists, nothing is stored.
-  // kUnreachable: the owner node runs a release before 0.4.
   Result<JobHandle> add_workflow(Workflow workflow, Millis timeout = Millis{30000});
 
   // The forms of add(), add_many(), add_workflow() and handle(id) that never block.

@@ -346,7 +346,7 @@ class Node {
   // empty `node` means this node. See docs/reference/metrics.md.
   // - kNotFound: no member has this name or ID.
   // - kInvalid: several running members have this name.
-  // - kUnreachable: the member is offline, or runs release 0.1 or 0.2.
+  // - kUnreachable: the member is offline.
   Result<std::vector<Metric>> metrics(std::string_view node = {},
                                       Millis timeout = Millis{5000}) const;
   Jobs& jobs();

@@ -7,7 +7,7 @@
 
 namespace headrace::control {
 
-// Programs of release 0.3 may take the addresses of these functions.
+// Programs may take the addresses of these functions.
 static_assert(std::is_same_v<decltype(&Replicas::create),
                              Result<ReplicaSetInfo> (Replicas::*)(
                                  const std::string&, const std::vector<std::string>&, Millis)>);
