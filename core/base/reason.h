@@ -5,7 +5,7 @@
 
 namespace headrace {
 
-// The numbers are part of the wire protocol. A later release may send other numbers.
+// The numbers are part of the wire protocol.
 enum class Error::Reason : std::uint8_t {
   kNone = 0,
   kRetired = 1,         // The node that gives this answer has retired.
@@ -17,6 +17,7 @@ enum class Error::Reason : std::uint8_t {
   kIoFailed = 7,       // The system has failed to read or write the store's files.
   kNoDescriptors = 8,  // The process or the system cannot open another file.
   kOtherOwner = 9,     // The node would not store this copy of an add at the demanded owner.
+  kOtherVersion = 10,  // The client's node has another protocol version.
 };
 using Reason = Error::Reason;
 

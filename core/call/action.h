@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "core/wire/kinds.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace::call {
 
@@ -34,14 +33,6 @@ enum class Server : std::uint8_t {
   kNode,      // The node itself, with or without a store.
   kOwner,     // The node's own store, or else the owner that the node has chosen.
   kAnyStore,  // The same, but any store will do while that owner cannot answer.
-};
-
-// The feature that a node needs to serve or forward a call. A call type declares it as `kNeeds`, or
-// returns it from a function `needs()` if the fields decide.
-struct Need {
-  Feature feature;
-  const char* lack;              // Continues "node X runs release 0.3, which".
-  bool only_to_forward = false;  // The call's addressee serves the call without the feature.
 };
 
 }  // namespace headrace::call

@@ -15,15 +15,13 @@
 
 namespace headrace::call {
 
-// The counters of a node at one moment. Only `waiting` and `running` can fall.
+// The event counters of a node at one moment.
 struct HistorySample {
   Millis age{};
-  std::uint64_t succeeded = 0, failed = 0, retried = 0;
-  std::uint64_t waiting = 0, running = 0;
   EventCounts events{};
 
   void fields(auto& f) {
-    f.millis(age).number(succeeded).number(failed).number(retried).number(waiting).number(running);
+    f.millis(age);
     events.fields(f);
   }
 };
@@ -38,7 +36,6 @@ struct ReadHistory {
   static constexpr Kind kKind{128};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kActivity, "keeps no history"};
   using Answer = Bytes;  // A NodeHistory.
   NodeId node{};         // Zero means the node that receives the call.
 
@@ -82,7 +79,7 @@ struct HistorySpan {
 };
 
 struct HistoryResolution {
-  static constexpr std::size_t kMostSpans = 1'024;  // Leaves room for later releases.
+  static constexpr std::size_t kMostSpans = 1'024;
 
   Millis step{};
   std::vector<HistorySpan> spans{};  // Oldest first. The last span is the present interval.
@@ -91,7 +88,7 @@ struct HistoryResolution {
 };
 
 struct QueueHistory {
-  static constexpr std::size_t kMostResolutions = 8;  // Leaves room for later releases.
+  static constexpr std::size_t kMostResolutions = 8;
   static constexpr std::uint64_t kLastTime = std::uint64_t{1} << 53;
 
   std::uint64_t time = 0;  // The present in milliseconds, by the clock of the history.
@@ -104,7 +101,6 @@ struct ReadQueueHistory {
   static constexpr Kind kKind{132};
   static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kQueueHistory, "stores no history"};
   using Answer = Bytes;  // A QueueHistory.
   NodeId node{};         // Zero means any node with a store.
   std::string queue{};   // Empty means all queues together.
@@ -148,7 +144,6 @@ struct ReadActivity {
   static constexpr Kind kKind{129};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kActivity, "reports no rates"};
   using Answer = Bytes;  // A NodeActivity.
   NodeId node{};         // Zero means the node that receives the call.
   bool topics = false;   // Asks for the topics and registrations instead of the links.

@@ -1,5 +1,5 @@
 // AddLabel: what the first sender of an add tells the owner. A forwarding node passes the label on
-// unchanged, so every copy of an add has the same position. Releases up to 0.4 drop the label.
+// unchanged, so every copy of an add has the same position.
 #pragma once
 
 #include <cstdint>

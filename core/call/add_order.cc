@@ -8,8 +8,7 @@
 
 namespace headrace::call {
 
-void AddOrder::open(std::uint64_t number, const Any& call, bool sent) {
-  if (sent) highest_sent_ = std::max(highest_sent_, number);
+void AddOrder::open(std::uint64_t number, const Any& call) {
   const auto* jobs = std::get_if<AddJobs>(&call);
   const Add add{sizeof call + bytes_of(call), jobs != nullptr,
                 jobs != nullptr && jobs->joined ? jobs->jobs.size() : 1};

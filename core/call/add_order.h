@@ -27,9 +27,7 @@ class AddOrder final {
     std::uint64_t follows = 0;
   };
 
-  // Numbers must ascend, except for the adds that replace a joined add before it is sent or sent
-  // again. `sent` says that the joined add was sent before.
-  void open(std::uint64_t number, const Any& call, bool sent = false);
+  void open(std::uint64_t number, const Any& call);  // Numbers must ascend.
   bool empty() const { return adds_.empty(); }
   bool has(std::uint64_t number) const { return adds_.contains(number); }
   std::uint64_t oldest() const { return adds_.begin()->first; }  // Not if empty().

@@ -28,14 +28,11 @@ struct MemberRow {
     f.map(member.tags, limits::kTags, limits::kTagsBytes);
     f.text(member.data_endpoint, limits::kEndpointBytes).number(member.advert_version).span(age);
     member.since = now - std::clamp<Millis>(age, Millis{0}, std::chrono::hours{24 * 365 * 10});
-    f.span(member.round_trip);
-    if (f.more()) f.span(member.clock_skew);
-    f.later(member.security, Bytes("plain")).later(member.credential, Bytes());
-    f.later(member.version, Bytes()).later(member.has_store, false).later(member.draining, false);
-    f.later(member.protocol_level, kUnknownLevel);
-    f.later(member.key, Bytes()).later(member.revoked, false).later(member.leaf, false);
-    if (!member.version.empty())
-      member.protocol_level = derive_level(member.protocol_level, {.release = member.version});
+    f.span(member.round_trip).span(member.clock_skew);
+    f.text(member.security, limits::kNameBytes).text(member.credential, limits::kNameBytes);
+    f.text(member.version, limits::kNameBytes).flag(member.has_store).flag(member.draining);
+    f.number(member.protocol_level).text(member.key, limits::kNameBytes);
+    f.flag(member.revoked).flag(member.leaf);
     member.host = host_of(member.name, member.tags);
   }
 };
@@ -114,12 +111,9 @@ struct Encoder {
     return encode_info(info, terms.result_bytes);
   }
   Result<Bytes> operator()(const FoundJobs& found) const {
-    if (found.end == 0) return encode_infos(found.jobs);
     return encode_infos(found.jobs) + to_bytes(FoundJobs{.end = found.end,
                                                          .count = found.count,
                                                          .cut = found.cut,
-                                                         .refined = found.refined,
-                                                         .by_adder = found.by_adder,
                                                          .passed_below = found.passed_below,
                                                          .has_other_owners = found.has_other_owners,
                                                          .queue_elsewhere = found.queue_elsewhere});
@@ -159,13 +153,14 @@ bool from_body(BytesView body, const Terms&, ChangedJobs& answer) {
 bool from_body(BytesView body, const Terms&, FoundJobs& answer) {
   wire::Reader in(body);
   answer.jobs = read_infos(in);
-  if (!in.at_end()) Get::whole(in, answer);
+  Get::whole(in, answer);
   return in.ok();
 }
-bool from_body(BytesView body, const Terms& terms, JobInfo& answer) {
-  FoundJobs found;
-  if (!from_body(body, terms, found) || found.jobs.size() != 1) return false;
-  answer = std::move(found.jobs.front());
+bool from_body(BytesView body, const Terms&, JobInfo& answer) {
+  wire::Reader in(body);
+  auto jobs = read_infos(in);
+  if (!in.ok() || jobs.size() != 1) return false;
+  answer = std::move(jobs.front());
   return true;
 }
 bool from_body(BytesView body, const Terms& terms, std::vector<Member>& answer) {

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "core/trust/revocations.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/durable.h"
 #include "headrace/error.h"
@@ -40,11 +39,6 @@ struct Greeting {
   std::string cluster{};
   std::string data_endpoint{};  // for calls that carry payloads
   bool has_store = false;
-  // Released programs read these three flags. Other code uses level().
-  bool has_queues = false;
-  bool has_metrics = false;
-  // Releases 0.1 and 0.2 have neither the call Revoke nor the fields below (see Listening).
-  bool has_security = false;
   std::string listen_host{};
   bool lan = false;
   std::string security = "plain";
@@ -54,8 +48,6 @@ struct Greeting {
   NodeId owner{};
   // The owner is a replica set, which the node does not reach at present.
   bool owner_away = false;
-  ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
-  // Release 0.3 sends none of the fields below.
   std::string owner_name{};  // Empty if the owner is this node.
   bool owner_is_set = false;
   bool outside_set = false;  // The cluster has a replica set, and the owner is a single disk.
@@ -68,26 +60,17 @@ struct Greeting {
   // Stores that have retired or been forgotten do not count.
   bool has_only_one_owner = false, are_owners_online = false;
 
-  ProtocolLevel level() const {
-    return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
-  }
-
   template <typename Fields>
   void fields(Fields& f) {
     f.id(id).number(incarnation).text(name, limits::kNameBytes).text(cluster, limits::kNameBytes);
-    f.text(data_endpoint, limits::kEndpointBytes).flag(has_store).later(has_queues, false);
-    f.later(has_metrics, false).later(has_security, false);
-    if (!has_security) return;
+    f.text(data_endpoint, limits::kEndpointBytes).flag(has_store);
     f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
     f.numbers(admitted_users, limits::kAllowedUsers + 2,
               UINT32_MAX);  // With its own user and root.
-    f.later(owner, NodeId{}).later(owner_away, false).later(stated_level, kUnknownLevel);
-    f.later(owner_name, std::string{}).later(owner_is_set, false).later(outside_set, false);
-    f.later(set_is_gone, false).later(hands_over, false);
-    f.later(revocations_digest, std::uint64_t{0}).later_if(!revocations.empty(), [&] {
-      f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
-    });
-    f.later(has_only_one_owner, false).later(are_owners_online, false);
+    f.id(owner).flag(owner_away).text(owner_name, limits::kNameBytes).flag(owner_is_set);
+    f.flag(outside_set).flag(set_is_gone).flag(hands_over).number(revocations_digest);
+    f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
+    f.flag(has_only_one_owner).flag(are_owners_online);
   }
 };
 
@@ -98,7 +81,7 @@ struct Added {
 
     template <typename Fields>
     void fields(Fields& f) {
-      f.number(index).number(why.code).text(why.message, limits::kErrorBytes).later(why.reason, {});
+      f.number(index).number(why.code).text(why.message, limits::kErrorBytes).number(why.reason);
     }
   };
 
@@ -118,14 +101,13 @@ struct Added {
   template <typename Fields>
   void fields(Fields& f) {
     f.number(level, 2).ids(ids, limits::kAddMany);
-    bool any_refused = !refused.empty(),
-         some = !existing.empty() || any_refused || !left_set.is_zero() || !repeats.empty();
-    f.later(some, false);
-    if (!some) return;
-    f.numbers(existing, ids.size(), ids.size() - 1).later(any_refused, false);
-    if (any_refused) f.list(refused, ids.size());
-    f.later(left_set, NodeId{});
-    f.later_if(!repeats.empty(), [&] { f.numbers(repeats, ids.size(), ids.size() - 1); });
+    // The usual answer ends here.
+    const bool is_usual =
+        existing.empty() && refused.empty() && left_set.is_zero() && repeats.empty();
+    f.later_if(!is_usual, [&] {
+      f.numbers(existing, ids.size(), ids.size() - 1).list(refused, ids.size()).id(left_set);
+      f.numbers(repeats, ids.size(), ids.size() - 1);
+    });
   }
 };
 
@@ -134,24 +116,22 @@ struct Headway {
   std::string awaited{};   // What the operation waits for. Empty when it is done.
   NodeId node{};           // The queue's home node, or the successor node.
   std::uint64_t jobs = 0;  // The number of jobs that have left.
-  // The state of the move in question. Release 0.2 does not report the state.
-  enum class Move : std::uint8_t { kUnknown, kNone, kUnderWay, kUndone } move = Move::kUnknown;
+  // The state of the move in question.
+  enum class Move : std::uint8_t { kNone, kUnderWay, kUndone } move = Move::kNone;
 
   void fields(auto& f) {
-    f.text(awaited, limits::kErrorBytes).id(node).number(jobs).later(move, Move::kUnknown);
+    f.text(awaited, limits::kErrorBytes).id(node).number(jobs);
+    f.number(move, static_cast<std::uint64_t>(Move::kUndone));
   }
 };
 
 struct FoundJobs {
   std::vector<JobInfo> jobs{};
-  // Greater than all job numbers of the owner. 0 for JobQuery::Detail::kAsReleased.
-  std::uint64_t end = 0;
+  std::uint64_t end = 0;  // Greater than all job numbers of the owner.
   std::uint64_t count = 0;
-  bool cut = false;       // Large jobs ended the page before the limit, so there may be more.
-  bool refined = false;   // The owner has applied the conditions of is_refined().
-  bool by_adder = false;  // The owner has applied the conditions of selects_adder().
+  bool cut = false;  // Large jobs ended the page before the limit, so there may be more.
   // Greater than the numbers of all jobs that came from another owner and have left again, up to the
-  // end of the search. Release 0.5 and earlier leave it at 0.
+  // end of the search.
   std::uint64_t passed_below = 0;
   // Only for a query that names no owner. The queue is a cluster queue that has another home, and
   // whose jobs could match the filter.
@@ -160,9 +140,8 @@ struct FoundJobs {
 
   template <typename Fields>
   void fields(Fields& f) {  // These fields follow the jobs.
-    f.number(end).number(count).flag(cut).later(refined, false).later(by_adder, false);
-    f.later(passed_below, std::uint64_t{0}).later(has_other_owners, false);
-    f.later_if(!queue_elsewhere.empty(), [&] { f.text(queue_elsewhere, limits::kQueueNameBytes); });
+    f.number(end).number(count).flag(cut).number(passed_below).flag(has_other_owners);
+    f.text(queue_elsewhere, limits::kQueueNameBytes);
   }
 };
 
@@ -179,9 +158,6 @@ struct ChangedJobs {
   std::vector<JobId> ids{};  // The IDs of the new jobs that a retry has created.
   std::uint64_t refused = 0;
   Error why{};  // The reason for the first refusal.
-  // The workflows whose roots have been ended, but which still have unfinished parts.
-  std::vector<JobId> open_workflows{};
-  bool knows_kills = false;  // The call had a `kill_after`, and the owner has not ignored it.
   std::vector<JobId> stored_stops{};  // The workflows whose stops the caller should confirm.
   // From the check of a RetryStep: the earliest run for the copies, and what is true of any job.
   std::uint64_t next_run = 0;
@@ -196,19 +172,11 @@ struct ChangedJobs {
   }
   template <typename Fields>
   void fields(Fields& f) {
-    f.number(count)
-        .ids(ids, limits::kChangedJobs)
-        .number(refused)
-        .number(why.code)
-        .text(why.message, limits::kErrorBytes)
-        .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); })
-        .later(knows_kills, false)
-        .later(why.reason, {})
-        .later_if(!stored_stops.empty(), [&] { f.ids(stored_stops, limits::kChangedJobs); })
-        .later(next_run, std::uint64_t{0})
-        .later(was_stopped, false)
-        .later(has_open_parts, false)
-        .later_if(!refused_roots.empty(), [&] { f.ids(refused_roots, limits::kChangedJobs); });
+    f.number(count).ids(ids, limits::kChangedJobs).number(refused);
+    f.number(why.code).text(why.message, limits::kErrorBytes).number(why.reason);
+    f.ids(stored_stops, limits::kChangedJobs);
+    f.number(next_run).flag(was_stopped).flag(has_open_parts);
+    f.ids(refused_roots, limits::kChangedJobs);
   }
 };
 

@@ -36,11 +36,6 @@ constexpr bool each_once() {
 }
 static_assert(each_once(), "two calls have one kind");
 
-bool is_of_outbox(const Any& call) {
-  return std::holds_alternative<Transact>(call) || std::holds_alternative<ViewOutbox>(call) ||
-         std::holds_alternative<ChangeOutbox>(call);
-}
-
 bool is_of_schedules(const Any& call) {
   return std::holds_alternative<ChangeSchedule>(call) ||
          std::holds_alternative<ViewSchedules>(call);
@@ -105,15 +100,9 @@ bool only_reads(const Any& call) {
   return !changes(call) && (action_of(call) == Action::kRead || action_of(call) == Action::kGetJob);
 }
 
-Bytes cancellation(std::uint64_t number, const Any& call, ProtocolLevel level) {
+Bytes cancellation(std::uint64_t number, const Any& call) {
   Bytes message;
-  if (only_reads(call) && supports(level, Feature::kCancelCalls)) {
-    encode(message, wire::CancelCall{number});
-  } else if (const auto* wait = std::get_if<WaitJob>(&call)) {
-    // A repeated wait replaces the deadline, so a wait without patience ends at once.
-    Any last(WaitJob{wait->id, Millis{0}});
-    encode(message, number, last, true, [](BytesView) { return std::uint64_t{0}; });
-  }
+  if (only_reads(call)) encode(message, wire::CancelCall{number});
   return message;
 }
 
@@ -166,46 +155,6 @@ std::optional<Any> decode(wire::Reader& in, Kind kind, const Join& join) {
     if (known == kind) return read(in, join);
   }
   return {};
-}
-
-bool needs_queues(const Any& call) {
-  if (const auto* add = std::get_if<AddJobs>(&call)) {
-    return std::any_of(add->jobs.begin(), add->jobs.end(), [](const NewJob& job) {
-      return job.extras || job.max_attempts == kUnlimited;
-    });
-  }
-  return std::holds_alternative<ChangeJobs>(call) || std::holds_alternative<ChangeQueue>(call) ||
-         std::holds_alternative<ViewQueues>(call) || std::holds_alternative<MoveQueue>(call) ||
-         is_of_outbox(call) || is_of_schedules(call);
-}
-
-Error has_no_queues(const std::string& node, const Any& call) {
-  const auto runs = "node " + node + " runs release 0.1, which ";
-  if (is_of_outbox(call)) return {Code::kUnreachable, runs + "has no durable events"};
-  if (is_of_schedules(call)) return {Code::kUnreachable, runs + "has no schedules"};
-  if (std::holds_alternative<AddJobs>(call))
-    return {Code::kInvalid, runs +
-                                "supports only the job options priority, not_before, level, id and "
-                                "a numeric max_attempts"};
-  return {Code::kUnreachable,
-          runs + "has no queues, cannot change jobs, and needs complete job ids"};
-}
-
-const Need* need_of(const Any& call) {
-  const auto need = [](const auto& which) -> const Need* {
-    if constexpr (requires { which.needs(); }) return which.needs();
-    if constexpr (requires { which.kNeeds; }) return &which.kNeeds;
-    return nullptr;
-  };
-  return std::visit(need, call);
-}
-
-Error needs_upgrade(const std::string& node, ProtocolLevel level, const Need& need) {
-  // A list of members from release 0.1 or 0.2 does not tell these two apart.
-  const std::string release(supports(3, need.feature) ? "0.1 or 0.2" : release_of_level(level));
-  const auto runs = release.empty() ? "an older release" : "release " + release;
-  return {Code::kUnreachable,
-          "node " + node + " runs " + runs + ", which " + need.lack + "; upgrade that node"};
 }
 
 }  // namespace headrace::call

@@ -50,14 +50,6 @@ using Any =
                  FindAdds, KeepIds, ExchangeFacts, ConfirmStops, RetryParents, RetryStep,
                  CountWorkflow>;
 
-// Whether a node of release 0.1 would leave the call unanswered, and the error to return instead.
-bool needs_queues(const Any& call);
-Error has_no_queues(const std::string& node, const Any& call);
-// What the call's type declares as its Need, or null.
-const Need* need_of(const Any& call);
-// The error for a node of this level, which lacks the feature.
-Error needs_upgrade(const std::string& node, ProtocolLevel level, const Need& need);
-
 // Checks the specs and builds the call. The message of kInvalid names the invalid job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);
 
@@ -78,8 +70,8 @@ void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut&
 std::optional<Any> decode(wire::Reader& in, Kind kind, const Join& join);
 bool is_call(Kind kind);
 bool only_reads(const Any& call);  // Such a call is dropped when its caller gives up.
-// The message that ends the call at a node of this level. Empty if there is none.
-Bytes cancellation(std::uint64_t number, const Any& call, ProtocolLevel level);
+// The message that ends the call at the node that serves it. Empty if there is none.
+Bytes cancellation(std::uint64_t number, const Any& call);
 
 // Calls that may carry a payload take the data lane, and so does a large setting.
 wire::Lane lane_of(const Any& call, BytesView message);

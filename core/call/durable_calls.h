@@ -11,8 +11,6 @@
 #include "core/call/durable_codec.h"
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
-#include "core/call/workflow/calls.h"
-#include "core/call/workflow/item.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -32,10 +30,6 @@ struct Transact {  // Commits all items or none.
 
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
-  }
-  const Need* needs() const {
-    if (items_need_stored_stops(items)) return &kNeedsStopOptions;
-    return has_workflow(items) ? &kNeedsWorkflows : nullptr;
   }
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
@@ -57,14 +51,6 @@ struct Declare {
   void fields(auto&) {}
 };
 
-// A node of release 0.1 or 0.2 would ignore the field `at`, and use its own outbox.
-inline constexpr Need kNeedsRemoteOutbox{Feature::kRemoteOutbox,
-                                         "cannot reach the outbox of another node",
-                                         /*only_to_forward=*/true};
-inline constexpr Need kNeedsOutboxForwards{Feature::kOutboxForwards,
-                                           "cannot forward durable events"};
-inline constexpr Need kNeedsReplays{Feature::kReplays, "cannot replay durable events"};
-
 struct ViewOutbox {
   static constexpr Kind kKind{112};
   static constexpr Server kServer = Server::kOwner;
@@ -77,10 +63,9 @@ struct ViewOutbox {
   NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
 
   NodeId addressee() const { return at; }
-  const Need* needs() const { return at.is_zero() ? nullptr : &kNeedsRemoteOutbox; }
   void fields(auto& f) {
     f.text(destination, limits::kTopicBytes).number(state, 2).id(id);
-    f.number(after).number(limit, limits::kFindLimit).later(at, NodeId{});
+    f.number(after).number(limit, limits::kFindLimit).id(at);
   }
 };
 
@@ -120,22 +105,16 @@ struct ChangeOutbox {
   std::optional<EventId> id{};  // For kReplay, a new ID by which the node recognizes a repeat.
   NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
   // kRetry and kDiscard take at most this many rows of each destination, oldest first. Zero means
-  // all rows. A node of release 0.2 ignores the field.
+  // all rows.
   std::uint64_t most = 0;
   std::string to{};                 // The stream that gets the rows of kForward.
   std::optional<WallTime> since{};  // kReplay takes the events that were published from then on.
 
   NodeId addressee() const { return at; }
-  const Need* needs() const {
-    if (how == How::kForward) return &kNeedsOutboxForwards;
-    if (how == How::kReplay) return &kNeedsReplays;
-    return at.is_zero() ? nullptr : &kNeedsRemoteOutbox;
-  }
   void fields(auto& f) {
     f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kReplay));
     f.text(destination, limits::kTopicBytes).id(id);
-    f.later(at, NodeId{}).later(most, std::uint64_t{0}).later(to, Bytes{});
-    f.later_if(since.has_value(), [&] { f.time(since); });
+    f.id(at).number(most).bin(to, limits::kFrameBytes).time(since);
   }
 };
 

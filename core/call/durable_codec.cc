@@ -66,7 +66,7 @@ template <>
 struct Row<OutboxInfo> {
   static void fields(auto& f, OutboxInfo& of) {
     f.flag(of.running).flag(of.held).number(of.unrouted);
-    f.list(of.destinations, limits::kValueElements).later(of.no_destination, std::uint64_t{0});
+    f.list(of.destinations, limits::kValueElements).number(of.no_destination);
   }
 };
 

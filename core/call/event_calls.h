@@ -40,9 +40,6 @@ struct Publish {
   }
 };
 
-inline constexpr Need kNeedsClientEvaluators{Feature::kClientEvaluators,
-                                             "cannot apply a named evaluator for a client"};
-
 // Events arrive as wire::ClientEventMessage until Unsubscribe, or until the client falls silent.
 struct Subscribe {
   static constexpr Kind kKind{97};
@@ -52,12 +49,10 @@ struct Subscribe {
   std::uint64_t subscription = 0;  // Chosen by the client.
   Wanted wanted{};
 
-  const Need* needs() const { return wanted.evaluator.empty() ? nullptr : &kNeedsClientEvaluators; }
-
   template <typename Fields>
   void fields(Fields& f) {
     WantedFields registration{wanted};
-    f.number(subscription).one(registration).later(wanted.evaluator, Bytes{});
+    f.number(subscription).one(registration).bin(wanted.evaluator, limits::kFrameBytes);
   }
 };
 
@@ -118,7 +113,6 @@ struct ReadDurable {
   static constexpr Kind kKind{146};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr Need kNeeds{Feature::kDurableReaders, "cannot keep durable events for a client"};
   using Answer = Bytes;  // an EventRow, or empty
   wire::RequestId reader{};
   std::uint64_t number = 0;  // Counts the reader's calls. Call 0 takes over from another reader.

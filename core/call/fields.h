@@ -3,8 +3,9 @@
 //
 //   void fields(auto& f) { f.text(topic, limits::kTopicBytes).number(limit); }
 //
-// Append a new field with later(). Such a field is omitted while it has the value that older
-// programs assume, and gets that value if the sender omitted it. So all releases work together.
+// A field that later() writes is omitted while it has its usual value, and gets that value if it is
+// absent. Use later() to append a field to a stored type, whose old rows lack the field, or to save
+// bytes in a frequent message.
 #pragma once
 
 #include <algorithm>
@@ -222,7 +223,7 @@ class Get final {
   static bool whole(wire::Reader& in, T& value, const Join* join = nullptr) {
     Get fields(in, join, in.array(kFieldsMost));
     Row<T>::fields(fields, value);
-    for (; fields.left_ > 0 && in.ok(); --fields.left_) in.skip();  // Fields of newer releases.
+    for (; fields.left_ > 0 && in.ok(); --fields.left_) in.skip();
     return !fields.lost_;
   }
   // Reads the rest of `in`, whose array header has been read already.
@@ -396,7 +397,7 @@ class Get final {
     if (!next().try_nil()) lost_ |= !whole(in_, value.emplace(T{}), join_);
     return *this;
   }
-  // False once no field is left, as in a message from an older release.
+  // False once no field is left, as in a row that an earlier release has stored.
   bool more() const { return left_ == kToTheEnd ? !in_.at_end() : left_ > 0; }
 
  private:

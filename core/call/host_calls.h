@@ -19,7 +19,6 @@ struct RetireDaemon {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds{Feature::kHosts, "retires only with `headrace node --retire`"};
   using Answer = Bytes;           // Empty.
   std::string heir{};             // The successor node, as in HandOverOptions::to.
   std::optional<Micros> drain{};  // As HandOverOptions::drain. Empty: the daemon's --drain.
@@ -32,7 +31,6 @@ struct ViewDaemon {
   static constexpr Kind kKind{131};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr Need kNeeds{Feature::kHosts, "does not report its data directory"};
   using Answer = Bytes;  // A View.
   struct View {
     static constexpr std::size_t kPathBytes = 4096;
@@ -46,7 +44,7 @@ struct ViewDaemon {
 
     void fields(auto& f) {
       f.bin(data, kPathBytes).number(retirement, static_cast<std::uint64_t>(Retirement::kFailed));
-      f.number(jobs).text(error, limits::kErrorBytes).later(lost_results, std::uint64_t{0});
+      f.number(jobs).text(error, limits::kErrorBytes).number(lost_results);
     }
   };
 

@@ -12,8 +12,6 @@ bool AddJoiner::takes(const NewJob& job) const {
   // An answer has one level, which the holder of a unique key could lower.
   if (job.level != first.level || !job.extras->unique.empty() || !first.extras->unique.empty())
     return false;
-  // A call with a newer option fails as a whole at an older owner.
-  if (job.needs_stored_stops() != first.needs_stored_stops()) return false;
   // The owner looks up either all IDs of a call, or none.
   if (!job.id || !first.id) return job.id.has_value() == first.id.has_value();
   return std::ranges::none_of(jobs_, [&](const NewJob& other) { return other.id == job.id; });

@@ -1,7 +1,6 @@
 // Joins consecutive adds of single jobs into one call, so that they share the cost of a call.
 //
-// The owner accepts or refuses each job of a joined call by itself (AddJobs::joined). An owner of
-// release 0.1 or 0.2 would store all jobs or none, so a caller splits the call again for it.
+// The owner accepts or refuses each job of a joined call by itself (AddJobs::joined).
 #pragma once
 
 #include <cstddef>

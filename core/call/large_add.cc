@@ -26,15 +26,6 @@ Result<void> check_client_batch(const AddJobs& add) {
                   " MiB; no job was added; split the jobs over several calls");
 }
 
-Error too_large_for(const std::string& node) {
-  return fail(Code::kInvalid, Reason::kBatchTooLarge,
-              "the batch is too large for node " + node +
-                  ", which runs release 0.5 or older; its limit is 2 MiB, apart from eight jobs "
-                  "above 256 KiB with 62 MiB in total; no job was added; split the jobs over "
-                  "several calls, or upgrade the node")
-      .value();
-}
-
 void encode_large_add(Bytes& out, std::uint64_t number, AddJobs& add, const Cut& cut) {
   Bytes whole;
   Put::whole(whole, add, nullptr);

@@ -11,8 +11,6 @@ namespace headrace::call {
 
 // kInvalid: the add exceeds the limit for a client's batch.
 Result<void> check_client_batch(const AddJobs& add);
-// The error for a large add at a node without Feature::kLargeAdds.
-Error too_large_for(const std::string& node);
 
 // Like encode() for a call, but passes the whole add to `cut`.
 void encode_large_add(Bytes& out, std::uint64_t number, AddJobs& add, const Cut& cut);

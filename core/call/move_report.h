@@ -25,7 +25,7 @@ struct MoveReport {
   void fields(auto& f) {
     f.id(to).number(moving).text(awaited, limits::kErrorBytes);
     f.texts(stays, kMostLines, limits::kErrorBytes).text(named_owner, limits::kNameBytes);
-    f.later(id_pages, std::uint64_t{0});
+    f.number(id_pages);
   }
 };
 

@@ -41,12 +41,12 @@ struct ListMembers {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Member>;
-  NodeId node{};  // The node to ask. Zero, and always in releases 0.1 and 0.2: the receiver.
+  NodeId node{};  // The node to ask. Zero means the node that receives the call.
 
   NodeId addressee() const { return node; }
   template <typename Fields>
   void fields(Fields& f) {
-    f.later(node, NodeId{});
+    f.id(node);
   }
 };
 
@@ -74,7 +74,7 @@ struct ChangeSetting {
   template <typename Fields>
   void fields(Fields& f) {
     f.id(change).text(name, limits::kSettingNameBytes).bin(value, limits::kSettingBytes);
-    f.later(repeat, false);
+    f.flag(repeat);
   }
 };
 
@@ -97,7 +97,6 @@ struct ReadMetrics {
   static constexpr Kind kKind{119};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kMetrics, "reports no metrics"};
   using Answer = std::vector<Metric>;
   NodeId node{};  // zero: the node that receives the call
 
@@ -108,7 +107,6 @@ struct ReadMetrics {
   }
 };
 
-// Releases 0.1 and 0.2 ignore this call, so a client first checks Feature::kRevocations.
 struct Revoke {
   static constexpr Kind kKind{126};
   static constexpr Server kServer = Server::kNode;
@@ -129,7 +127,6 @@ struct Reload {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds{Feature::kReload, "reloads only on SIGHUP"};
   using Answer = Bytes;  // A ReloadReport: nodes/daemon/reload_report.h.
 
   template <typename Fields>
@@ -141,7 +138,6 @@ struct PreviewReload {
   static constexpr Kind kKind{144};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr Need kNeeds{Feature::kReload, "cannot preview a reload"};
   using Answer = Bytes;
 
   template <typename Fields>

@@ -43,7 +43,7 @@ struct WaitingWork {
     kBehindFailures = 18,  // Failing jobs hold the order or the limit that the jobs need.
     kScheduleSkips = 19,   // An earlier job of the schedule does not finish.
     kUnreachable = 20,     // No job gets through to a live worker.
-    // From level 6. Runs hold slots of a consumer after their stop or their deadline.
+    // Runs hold slots of a consumer after their stop or their deadline.
     kStoppedRuns = 21,
     kUnsuccessful = 22,  // The runs of a topic are unsuccessful, whether or not jobs are due.
     kHung = 23,          // The runs that the jobs wait for last far longer than any success.
@@ -69,11 +69,8 @@ struct WaitingWork {
 
   void fields(auto& f) {
     f.number(cause).text(subject, kSubjectBytes).span(age).number(count).number(total);
-    f.text(detail, kDetailBytes).later_if(!topic.empty(), [&] { f.text(topic, kSubjectBytes); });
-    f.later(job, JobId{}).later_if(!error.empty(), [&] { f.text(error, kDetailBytes); });
-    f.later(loses_jobs, false).later(can_kill, false);
-    f.later_if(!reason.empty(), [&] { f.text(reason, limits::kNameBytes); });
-    f.later_if(!related.empty(), [&] { f.text(related, kSubjectBytes); });
+    f.text(detail, kDetailBytes).text(topic, kSubjectBytes).id(job).text(error, kDetailBytes);
+    f.flag(loses_jobs).flag(can_kill).text(reason, limits::kNameBytes).text(related, kSubjectBytes);
   }
 };
 
@@ -114,20 +111,16 @@ struct ProgressReport {
   NodeId owner{};         // The other node that would store the job, or zero.
   // This is filled in only for ReadReport.
   WorkflowReport workflows{};
-  // Release 0.4 reports none of the next three. The syncs are those of the store and the replica.
   std::vector<RelayedTable> tables{};
-  DurationHistogram syncs{};
+  DurationHistogram syncs{};  // Of the store and the replica.
   std::uint64_t recent_sync_micros = 0;  // The duration of the fastest of the last three syncs.
-  std::vector<LongRun> long_runs{};      // From level 6. Each consumer has all or none of them.
+  std::vector<LongRun> long_runs{};      // Each consumer has all or none of them.
 
   void fields(auto& f) {
     f.list(waits, kMostWaits).numbers(idle_consumers, limits::kValueElements, UINT32_MAX);
     f.span(last_sync).text(refusal, limits::kErrorBytes).id(owner);
-    f.later_if(!workflows.empty(), [&] { f.one(workflows); });
-    f.later_if(!tables.empty(), [&] { f.list(tables, limits::kValueElements); });
-    f.later_if(syncs.total_micros > 0, [&] { f.one(syncs); });
-    f.later(recent_sync_micros, std::uint64_t{0});
-    f.later_if(!long_runs.empty(), [&] { f.list(long_runs, LongRun::kMost); });
+    f.one(workflows).list(tables, limits::kValueElements).one(syncs).number(recent_sync_micros);
+    f.list(long_runs, LongRun::kMost);
   }
 };
 

@@ -62,7 +62,6 @@ struct ReadQueueMetrics {
   static constexpr Kind kKind{149};
   static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kMetrics, "reports no metrics"};
   using Answer = Bytes;  // A QueueMetrics (queue_metrics.h).
   NodeId node{};         // Zero means any node with a store.
 
@@ -90,7 +89,8 @@ struct MoveQueue {
 
   NodeId addressee() const { return at; }
   void fields(auto& f) {
-    f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force).later(step, Step::kBegin);
+    f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force);
+    f.number(step, static_cast<std::uint64_t>(Step::kCancel));
   }
 };
 
@@ -118,7 +118,6 @@ struct ResumeWorkers {
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds{Feature::kWorkerPauses, "pauses no workers"};
   using Answer = Bytes;  // a Resumed
   struct Resumed {
     std::uint64_t count = 0;  // of pauses

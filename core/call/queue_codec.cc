@@ -22,9 +22,7 @@ struct Row<JobFigures> {
     f.number(of.queued).number(of.delayed).number(of.active).number(of.unconsumed);
     f.span(of.oldest).span(of.oldest_unconsumed);
     f.number(of.succeeded).number(of.failed).number(of.cancelled).one(of.wait).one(of.run);
-    f.later(of.succeeded_last_hour, std::uint64_t{0});
-    f.later(of.failed_jobs, std::uint64_t{0}).later(of.stopped, std::uint64_t{0});
-    f.later(of.unhandled, std::uint64_t{0});
+    f.number(of.succeeded_last_hour).number(of.failed_jobs).number(of.stopped).number(of.unhandled);
   }
 };
 
@@ -46,14 +44,9 @@ struct Row<QueueConsumer> {
         .text(of.topics, limits::kTopicBytes);
     f.number(of.slots).flag(of.barred).one(of.run);
     f.number(of.hwm).number(of.lwm).number(of.held).number(of.running);
-    bool has_run = of.succeeded + of.failed > 0;
-    f.later(has_run, false);
-    if (has_run) {
-      f.number(of.succeeded).number(of.failed).number(of.failures_in_a_row);
-      f.bin(of.last_error, limits::kErrorBytes).time(of.paused_until);
-    }
-    f.later_if(!of.reason.empty(), [&] { f.text(of.reason, limits::kNameBytes); });
-    f.later_if(!of.why.empty(), [&] { f.text(of.why, limits::kErrorBytes); });
+    f.number(of.succeeded).number(of.failed).number(of.failures_in_a_row);
+    f.bin(of.last_error, limits::kErrorBytes).time(of.paused_until);
+    f.text(of.reason, limits::kNameBytes).text(of.why, limits::kErrorBytes);
   }
 };
 
@@ -64,12 +57,7 @@ struct Row<QueueInfo> {
     f.text(of.name, limits::kQueueNameBytes).text(of.type, limits::kNameBytes).params(of.options);
     f.text(of.why, limits::kErrorBytes).one(of.figures);
     f.list(of.topics, limits::kQueueTopics + 1).list(of.consumers, limits::kValueElements);
-    bool homed = !of.home.empty();
-    f.later(homed, false);
-    if (homed) f.text(of.home, limits::kNameBytes);
-    bool some_fail = !of.failing.empty();
-    f.later(some_fail, false);
-    if (some_fail) f.list(of.failing, limits::kValueElements);
+    f.text(of.home, limits::kNameBytes).list(of.failing, limits::kValueElements);
   }
 };
 
@@ -89,10 +77,7 @@ struct Row<OwnerInfo> {
         .flag(of.away)
         .number_or_nil(of.unfinished)
         .span(of.oldest);
-    bool more = !of.queues.empty() || of.last_backup || of.revoked;
-    f.later(more, false);
-    if (more)
-      f.list(of.queues, limits::kBacklogQueues).span(of.last_backup).later(of.revoked, false);
+    f.list(of.queues, limits::kBacklogQueues).span(of.last_backup).flag(of.revoked);
   }
 };
 

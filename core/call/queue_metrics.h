@@ -60,7 +60,7 @@ struct QueueMetricsRow {
   void fields(auto& f) {
     f.text(name, limits::kQueueNameBytes).flag(suspended);
     f.number(queued).number(delayed).number(active).number(unconsumed).number(unhandled);
-    f.number(oldest_micros).one(totals).later(target_wait_millis, std::uint64_t{0});
+    f.number(oldest_micros).one(totals).number(target_wait_millis);
   }
 };
 

@@ -42,7 +42,6 @@ struct ReplicaView {
     bool full = false;
     std::uint64_t lag_entries = 0, lag_bytes = 0;
     std::string other_set{};  // The name of the set that it hosts instead.
-    // Release 0.3 does not measure the following fields.
     std::uint64_t lag_millis = 0;  // How long the host takes to store what the primary appends.
     std::uint64_t disk_wait_millis = 0;  // The age of its oldest unfinished write.
     std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.
@@ -53,9 +52,8 @@ struct ReplicaView {
     void fields(auto& f) {
       f.id(id).text(name, limits::kNameBytes).flag(voter).flag(in_touch).flag(copying).flag(full);
       f.number(lag_entries).number(lag_bytes).text(other_set, limits::kNameBytes);
-      f.later(lag_millis, std::uint64_t{0}).later(disk_wait_millis, std::uint64_t{0});
-      f.later_if(!unreached.empty(), [&] { f.ids(unreached, limits::kReplicaHosts); });
-      f.later(misses_node, false).later(wrong_clock, false).later(damaged, false);
+      f.number(lag_millis).number(disk_wait_millis).ids(unreached, limits::kReplicaHosts);
+      f.flag(misses_node).flag(wrong_clock).flag(damaged);
     }
   };
 
@@ -71,7 +69,7 @@ struct ReplicaView {
   bool open = false;             // The set's node runs at this host.
   bool changing = false;         // The last change of `hosts` or `phase` is not committed yet.
   std::vector<Host> hosts{};
-  std::uint64_t last_term = 0;  // Of the entry at `last_index`. Release 0.3 reports 0.
+  std::uint64_t last_term = 0;  // Of the entry at `last_index`.
   // The path of a replica that a recovery has superseded, until its jobs have been salvaged.
   std::string set_aside{};
 
@@ -80,8 +78,7 @@ struct ReplicaView {
     f.text(trouble, limits::kErrorBytes).id(set).text(name, limits::kNameBytes).number(generation);
     f.number(phase, static_cast<std::uint64_t>(SetPhase::kDissolving));
     f.number(term).number(last_index).id(primary).flag(open).flag(changing);
-    f.list(hosts, limits::kReplicaHosts).later(last_term, std::uint64_t{0});
-    f.later(set_aside, Bytes{});
+    f.list(hosts, limits::kReplicaHosts).number(last_term).bin(set_aside, limits::kFrameBytes);
   }
 };
 
@@ -89,7 +86,6 @@ struct ViewReplica {
   static constexpr Kind kKind{150};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kReplicaSets, "knows no replica sets"};
   using Answer = Bytes;  // A ReplicaView.
   NodeId node{};         // Zero means the node that receives the call.
 
@@ -104,7 +100,6 @@ struct ChangeReplicas {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds{Feature::kReplicaSets, "knows no replica sets"};
   using Answer = Bytes;  // Empty.
   enum class How : std::uint8_t {
     kCreate,    // At the first of `hosts`.

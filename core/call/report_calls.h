@@ -20,24 +20,23 @@ struct NodeReport {
     std::uint64_t total = 0, free = 0;
     std::uint64_t needed = 0;  // With this much free space, a full store accepts work again.
     bool full = false;         // The store refuses new work.
-    // The next two are reported only if the disk is nearly full, and not by release 0.3.
+    // The next two are reported only if the disk is nearly full.
     Bytes directory{};        // The data directory.
     std::uint64_t store = 0;  // The size of the node's store and replica in that directory.
     std::uint64_t inodes = 0, free_inodes = 0;  // Both are 0 unless few inodes are free.
 
     void fields(auto& f) {
       f.number(total).number(free).number(needed).flag(full);
-      f.later(directory, Bytes{}).later(store, std::uint64_t{0});
-      f.later(inodes, std::uint64_t{0}).later(free_inodes, std::uint64_t{0});
+      f.bin(directory, limits::kFrameBytes).number(store).number(inodes).number(free_inodes);
     }
   };
   struct Consumer {
     std::string topics{};
     unsigned slots = 0, running = 0;
-    bool is_async = false;  // The slots share one thread. Release 0.4 does not report this.
+    bool is_async = false;  // The slots share one thread.
 
     void fields(auto& f) {
-      f.text(topics, limits::kTopicBytes).number(slots).number(running).later(is_async, false);
+      f.text(topics, limits::kTopicBytes).number(slots).number(running).flag(is_async);
     }
   };
   struct Store {
@@ -53,11 +52,11 @@ struct NodeReport {
   Disk disk{};
   std::optional<Micros> last_backup{};  // The age of the backup.
   Bytes outbox{};                       // An encoded OutboxInfo. Empty without a store.
-  Bytes move{};  // An encoded MoveReport. Empty without a store, and from release 0.3.
+  Bytes move{};  // An encoded MoveReport. Empty without a store.
   // An endpoint that the node is configured to join, and at which it has never met a node.
   std::string silent_seed{};
-  Bytes progress{};  // An encoded ProgressReport. Empty from release 0.3.
-  Bytes security{};  // An encoded SecurityReport. Empty from release 0.3.
+  Bytes progress{};  // An encoded ProgressReport.
+  Bytes security{};  // An encoded SecurityReport.
   // The store has just restarted, and misses earlier workers. Those may be leaves that still run jobs.
   bool awaits_leaves = false;
   std::vector<NodeId> namesakes{};     // The offline stores whose name or address this store has.
@@ -67,11 +66,10 @@ struct NodeReport {
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
-    f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
-    f.later(progress, Bytes{}).later(security, Bytes{}).later(awaits_leaves, false);
-    f.later_if(!namesakes.empty(), [&] { f.ids(namesakes, limits::kMembers); });
-    f.later_if(!unmet_stores.empty(), [&] { f.ids(unmet_stores, limits::kMembers); });
-    f.later_if(!served_stores.empty(), [&] { f.list(served_stores, limits::kMembers); });
+    f.bin(outbox, limits::kFrameBytes).bin(move, limits::kFrameBytes);
+    f.bin(silent_seed, limits::kFrameBytes).bin(progress, limits::kFrameBytes);
+    f.bin(security, limits::kFrameBytes).flag(awaits_leaves).ids(namesakes, limits::kMembers);
+    f.ids(unmet_stores, limits::kMembers).list(served_stores, limits::kMembers);
   }
 };
 
@@ -79,7 +77,6 @@ struct ReadReport {
   static constexpr Kind kKind{127};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{Feature::kStatusReports, "does not report its status"};
   using Answer = Bytes;  // A NodeReport.
   // Makes a store that has not synced lately try a write. A later report shows the outcome.
   enum class Probe : std::uint8_t {
@@ -91,7 +88,7 @@ struct ReadReport {
   Probe probe = Probe::kNone;
 
   NodeId addressee() const { return node; }
-  void fields(auto& f) { f.id(node).later(probe, Probe::kNone); }
+  void fields(auto& f) { f.id(node).number(probe, static_cast<std::uint64_t>(Probe::kAdd)); }
 };
 
 }  // namespace headrace::call

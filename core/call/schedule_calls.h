@@ -7,14 +7,11 @@
 
 #include "core/call/action.h"
 #include "core/call/fields.h"
-#include "core/call/job/new_job.h"
 #include "core/call/schedule_codec.h"
 #include "core/wire/settings.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::call {
-
-inline constexpr Need kNeedsScheduleMoves{Feature::kScheduleMoves, "cannot move a schedule"};
 
 struct ChangeSchedule {
   static constexpr Kind kKind{116};
@@ -41,16 +38,12 @@ struct ChangeSchedule {
     return declares ? Action::kDeclareSchedules : Action::kManage;
   }
   NodeId addressee() const { return at; }
-  const Need* needs() const {
-    if (job_needs_stored_stops(definition.item)) return &kNeedsStopOptions;
-    return how == How::kMove ? &kNeedsScheduleMoves : nullptr;
-  }
   void fields(auto& f) {
     f.number(how, static_cast<std::uint64_t>(How::kMove))
         .text(name, limits::kScheduleNameBytes)
         .id(change);
     f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
-    f.time(time).flag(repeat).later(to, NodeId{});
+    f.time(time).flag(repeat).id(to);
   }
 };
 
@@ -64,7 +57,7 @@ struct ViewSchedules {
   bool outdated = false;  // Only schedules that the caller must correct: see schedule::Redeclarer.
 
   void fields(auto& f) {
-    f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false);
+    f.text(name, limits::kScheduleNameBytes).flag(page).flag(outdated);
   }
 };
 

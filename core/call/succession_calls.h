@@ -1,5 +1,4 @@
 // The calls with which owners recognize repeated and duplicate adds while jobs change their owner.
-// Only owners with Feature::kKnownAdds get these calls.
 #pragma once
 
 #include <optional>
@@ -47,10 +46,8 @@ struct FindAdds {
 
     std::size_t items() const { return matches.size(); }
     void fields(auto& f) {
-      f.list(matches, kMostJobs).later(has_inherited_keys, false);
-      f.later(spare_bytes, std::uint64_t{0})
-          .later(heir, NodeId{})
-          .later(heir_version, std::uint64_t{0});
+      f.list(matches, kMostJobs).flag(has_inherited_keys).number(spare_bytes);
+      f.id(heir).number(heir_version);
     }
   };
   NodeId at{};

@@ -1,31 +1,11 @@
 #include "core/context/advertised_durables.h"
 
-#include "core/call/event_row.h"
-#include "core/event/registration/registration_advert.h"
 #include "core/outbox/registrations.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {
-namespace {
-
-// Release 0.2 names no records, but pairs each durable registration with a best-effort one whose
-// selector mentions kDurableHeader. Returns a hash of those best-effort ones, or 0 for none.
-std::uint64_t hash_of_durable_interests(BytesView registrations) {
-  if (registrations.find(kDurableHeader) == BytesView::npos) return 0;
-  RegistrationAdvert advert;
-  wire::Reader in(registrations);
-  decode(in, advert);
-  std::uint64_t hash = 0;
-  for (const Interest& interest : advert.interests) {
-    if (interest.where.find(kDurableHeader) != std::string::npos)
-      hash += wire::cluster_hash(interest.topic + " " + interest.where);
-  }
-  return hash;
-}
-
-}  // namespace
 
 std::string durable_records_of(const NodeId& node) {
   return std::string(outbox::kDurableRecords) + node.hex() + ".";
@@ -60,8 +40,7 @@ void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
                      const NodeAdvert& advert) {
   auto named = read_durables(advert.durables);
   for (auto& record : named) record.name.insert(0, durable_records_of(node));
-  const auto unnamed = named.empty() ? hash_of_durable_interests(advert.registrations) : 0;
-  settings.expect(now, node, std::move(named), unnamed);
+  settings.expect(now, node, std::move(named));
 }
 
 }  // namespace headrace

@@ -11,7 +11,6 @@
 #include "core/call/activity_calls.h"
 #include "core/call/event_row.h"
 #include "core/turn/turn.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
 #include "headrace/registration.h"
@@ -23,8 +22,7 @@ class EventPort {
   virtual ~EventPort() = default;
 
   // The registrations of a member as it advertises them (core/event), in its incarnation; replaces earlier ones.
-  virtual void set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                          BytesView registrations) = 0;
+  virtual void set_member(const NodeId& node, Incarnation life, BytesView registrations) = 0;
   // Dead, left, or started anew: its registrations are void and its lane is over.
   virtual void remove_member(const NodeId& node) = 0;
   // Like remove_member(), for a member that has left. Its last events and replies may still arrive.

@@ -9,7 +9,6 @@
 #include "core/job/consumer/job_intake.h"
 #include "core/trust/key.h"
 #include "core/trust/mode.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 
@@ -18,23 +17,18 @@ namespace headrace {
 struct NodeAdvert {
   std::vector<job::ConsumerAdvert> consumers;
   BytesView registrations;  // of core/event; into the bytes that were decoded
-  unsigned cores = 0;       // Release 0.1 does not send it.
+  unsigned cores = 0;
   bool hears_jobs = false;  // has registrations in `$sys.job`
   bool jobs_travel = false;  // between the owners of its cluster
   std::vector<NodeId> succeeds{};  // retired stores whose callers it takes over
   BytesView declared{};            // schedules: core/schedule/declared.h
   BytesView declared_hashes{};     // of their definitions and handlers
   BytesView durables{};            // the records of its durable registrations: advertised_durables.h
-  BytesView credential{};          // The name of its credential. If empty, `security` is not sent.
+  BytesView credential{};          // The name of its credential.
   trust::Mode security = trust::Mode::kPlain;
-  BytesView version{};  // The node's release. Releases 0.1 and 0.2 do not send it.
+  BytesView version{};  // The node's release.
   OwnerRole role{};
-  ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
-  std::optional<trust::Key> credential_key{};  // Sent only together with `stated_level`.
-
-  ProtocolLevel level() const {
-    return derive_level(stated_level, {.cores = cores, .release = version});
-  }
+  std::optional<trust::Key> credential_key{};
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

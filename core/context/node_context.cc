@@ -1,6 +1,5 @@
 #include "core/context/node_context.h"
 
-#include "core/context/node_advert.h"
 #include "core/context/owner_name.h"
 
 namespace headrace {
@@ -37,12 +36,6 @@ NodeContext::NodeContext(PeerConfig given, EventPort& port)
 bool NodeContext::is_live(const NodeId& node) const {
   const auto* member = membership.find(node);
   return member != nullptr && member->live();
-}
-
-ProtocolLevel NodeContext::level_of(const NodeId& node) const {
-  const auto bytes = membership.advert(node);
-  const auto advert = decode_advert(bytes);
-  return !bytes.empty() && advert ? advert->level() : kUnknownLevel;
 }
 
 }  // namespace headrace

@@ -21,8 +21,6 @@ struct NodeContext {
 
   bool is_live(const NodeId& node) const;
   bool has_advert(const NodeId& node) const { return !membership.advert(node).empty(); }
-  // Decodes the node's advert. Returns kUnknownLevel while there is no valid advert.
-  ProtocolLevel level_of(const NodeId& node) const;
   // Schedules the node's advert to be published again at the end of this turn, or at `when`.
   void renew_advert(MonoTime when = MonoTime::min()) { advert_at = std::min(advert_at, when); }
 

@@ -39,19 +39,12 @@ NodeId OwnerDirectory::find_set(const std::string& name) const {
 
 std::optional<HostedSet> OwnerDirectory::find_set_of_namesake(const NodeId& node) const {
   const std::string name = name_of(node);
-  const auto is_namesake = [&](const MemberRecord& member) {
-    return member.id() != node && member.about().name == name;
-  };
   std::optional<HostedSet> found;
   for (const auto& [host, role] : roles_) {
     if (role.all_hosts.contains(node)) return {};
     const auto has_name = [&](const auto& one) { return one.second == name; };
-    // A host of release 0.3 names only the missing hosts, and without their IDs.
-    const bool is_named = role.all_hosts.empty()
-                              ? std::ranges::count(role.missing, name) > 0 &&
-                                    std::ranges::any_of(members_.members(), is_namesake)
-                              : std::ranges::any_of(role.all_hosts, has_name);
-    if (is_named && !found) found = HostedSet{role.hosts, role.set_name};
+    if (!found && std::ranges::any_of(role.all_hosts, has_name))
+      found = HostedSet{role.hosts, role.set_name};
   }
   return found;
 }

@@ -25,8 +25,8 @@ struct OwnerRole {
   NodeId hosts{};            // The set of which this store has a replica, or zero.
   std::string set_name{};
   std::vector<std::string> missing{};  // The hosts of that set that do not take part at present.
-  std::map<NodeId, std::string> all_hosts{};  // With their names. Release 0.3 sends none.
-  bool is_written_off = false;  // The cluster has forgotten it. Release 0.5 never says so.
+  std::map<NodeId, std::string> all_hosts{};  // With their names.
+  bool is_written_off = false;  // The cluster has forgotten it.
 
   bool operator==(const OwnerRole&) const = default;
 };

@@ -18,7 +18,6 @@
 #include "core/schedule/declared.h"
 #include "core/trust/key.h"
 #include "core/trust/mode.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
 
@@ -84,7 +83,6 @@ struct PeerConfig {
   bool lan = false;
   std::vector<std::uint32_t> admitted_users{};  // Includes the node's user. Empty if not private.
   std::string version{};                        // The release that the node reports to the others.
-  ProtocolLevel advertised_level = kProtocolLevel;  // Tests lower it to act as an earlier release.
 
   bool is_replica_set = false;        // This is the node of a replica set.
   ReplicaPort* replicas = nullptr;    // Null if the node cannot host a set. Outlives the Peer.

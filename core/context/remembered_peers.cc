@@ -13,7 +13,7 @@ static_assert(2 * kMostOfEachKind <= limits::kSeeds);
 
 }  // namespace
 
-// The row holds two arrays. Releases up to 0.3 write and read only the first one.
+// The row holds two arrays. A row of release 0.3 or earlier has only the first one.
 RememberedPeers RememberedPeers::read(const Snapshot& store) {
   const auto bytes = meta::peers(store).value_or(Bytes{});
   wire::Reader in(bytes);

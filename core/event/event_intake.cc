@@ -23,7 +23,7 @@ constexpr std::size_t kBatchesPerTurn = 1024;
 constexpr std::size_t kExpectAtMost = 512;
 constexpr Millis kCountEvery{1'000};  // those who send
 constexpr std::size_t kSpareBatches = 16;
-constexpr std::size_t kFieldsMax = 64;  // of a message; newer versions append
+constexpr std::size_t kFieldsMax = 64;  // of a message
 constexpr std::size_t kBlobFields = 5;
 
 }  // namespace

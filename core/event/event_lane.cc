@@ -152,7 +152,7 @@ void EventLane::stop_gathering() {
   Frame& frame = this->frame(event.topic, cost(event));
   ++frame.events;
   previous_.topic = {frame.bytes.data() + previous_topic_offset_, previous_.topic.size()};
-  const bool follows = takes_next_events && can_follow(previous_, event);
+  const bool follows = can_follow(previous_, event);
   if (event.payload.size() >= limits::kAlignedPayloadBytes) {
     count(frame, encode_padding_at(frame.bytes.data() + frame.end, frame.end,
                                    follows ? &previous_ : nullptr, event));
@@ -167,13 +167,13 @@ void EventLane::stop_gathering() {
     } else {
       encoded.message.copy(at, encoded.message.size());
     }
-    if (takes_repeated_extras && !event.extras.empty()) previous_extras_ = event.extras;
+    if (!event.extras.empty()) previous_extras_ = event.extras;
     previous_topic_offset_ = begin + encoded.topic_offset;
     added(frame, encoded.message.size());
     encoded.message = {frame.bytes.data() + begin, encoded.message.size()};
   }
   previous_ = wire::PreviousEvent::of(event);
-  if (!event.extras.empty()) previous_.extras = takes_repeated_extras ? BytesView(previous_extras_) : BytesView();
+  if (!event.extras.empty()) previous_.extras = previous_extras_;
 }
 
 void EventLane::add(const wire::EventMessage& event, const PayloadCopy& payload) {

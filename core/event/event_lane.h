@@ -141,8 +141,6 @@ class EventLane final {
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
   MonoTime sending_at{};  // When the connection was last seen to advance.
-  bool takes_next_events = false;  // The node reads the short form of an event.
-  bool takes_repeated_extras = false;  // The node also reads that form for an event with extras.
   bool offers_pool = false;  // The lane's queries carry the offer, until the node accepts it.
   bool shares = false;       // The node has mapped the pool.
   std::uint64_t events_sent = 0;  // The events that the socket has taken, in all lives of that node.

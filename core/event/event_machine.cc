@@ -299,10 +299,10 @@ void EventMachine::finish(RegistrationId id, EventBatch batch) {
 
 // --- Other nodes
 
-Result<void> EventMachine::set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                                      BytesView advert, MonoTime now) {
+Result<void> EventMachine::set_member(const NodeId& node, Incarnation life, BytesView advert,
+                                      MonoTime now) {
   cancel_removal(node);
-  auto set = sender_.set_member(node, life, level, advert);
+  auto set = sender_.set_member(node, life, advert);
   sender_.send_latest(now);
   return set;
 }

@@ -141,8 +141,7 @@ class EventMachine final {
 
   // --- Other nodes
   // Returns an error if the advert cannot be read. The previous advert then stays in effect.
-  Result<void> set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                          BytesView advert, MonoTime now);
+  Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert, MonoTime now);
   void remove_member(const NodeId& node, MonoTime now);
   // Sends the node nothing more. Its pool stays open, and requests to it stay open, until
   // kLastFramesWithin after the latest call.

@@ -401,8 +401,7 @@ void EventSender::close_lane(EventLane& lane) {
   std::erase(due_, &lane);
 }
 
-Result<void> EventSender::set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                                     BytesView advert) {
+Result<void> EventSender::set_member(const NodeId& node, Incarnation life, BytesView advert) {
   RegistrationAdvert interests;
   wire::Reader in(advert);
   if (!advert.empty()) decode(in, interests);
@@ -420,8 +419,6 @@ Result<void> EventSender::set_member(const NodeId& node, Incarnation life, Proto
   }
   if (auto set = router_.set_advert(node, interests); !set) return set;
   note_latest(*lane, interests);
-  lane->takes_next_events = supports(level, Feature::kNextEvents);
-  lane->takes_repeated_extras = supports(level, Feature::kRepeatedExtras);
   lane->open = true;
   lane->window.on_alive();
   beat_ = true;

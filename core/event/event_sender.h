@@ -38,7 +38,6 @@
 #include "core/event/retained_events.h"
 #include "core/event/slow_watch.h"
 #include "core/topic/topic_cache.h"
-#include "core/wire/protocol_level.h"
 #include "core/wire/window.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -117,8 +116,7 @@ class EventSender final {
   void cancel(EventParcel& parcel, MonoTime now);
 
   // A member and what it registers. kProtocol if the advert is none: the old one stands.
-  Result<void> set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                          BytesView advert);
+  Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert);
   void remove_member(const NodeId& node, MonoTime now);
   void forget_member(const NodeId& node) { lanes_.erase(node); }  // After remove_member().
   void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,

@@ -36,8 +36,8 @@ void WindowSender::on_state(const wire::WindowState& state, std::vector<std::uin
     limit_ = used_ = burned_ = passed_ = heard_burned_ = ask_ = 0;
     behind_ = 0;
   }
-  if (may_have_predecessor_ && (state.passed > sent() || state.burned > burned_)) take_over(state);
-  if (state.passed > sent() || state.burned > burned_) return;  // no honest receiver counts more
+  // Such counts are of an earlier sender. The next announcement makes the receiver open a new session.
+  if (state.passed > sent() || state.burned > burned_) return;
   const auto most = used_ + limits::kHighWaterMark;
   limit_ = std::max(limit_, std::min(state.limit, most));
   if (state.passed > passed_) {
@@ -50,17 +50,6 @@ void WindowSender::on_state(const wire::WindowState& state, std::vector<std::uin
   announce_due_ |= state.echo || state.ask > 0;
   mark_due_ |= state.prove;
   proving_ = state.prove;
-}
-
-// The receiver counts the items of an earlier sender, which may have used all credit of the session.
-// That credit counts as used, so no number is given twice, and a mark writes those numbers off.
-void WindowSender::take_over(const wire::WindowState& state) {
-  if (state.passed > state.limit) return;
-  const auto items = std::max(sent(), state.passed);
-  used_ = limit_ = std::max(limit_, state.limit);
-  burned_ = std::min(std::max(burned_, state.burned), limit_ - items);
-  heard_burned_ = std::min(heard_burned_, burned_);
-  announce_due_ = mark_due_ = true;
 }
 
 // An item of an older session, or one that has passed, ended unrun unless the receiver lists it.

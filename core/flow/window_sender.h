@@ -7,8 +7,7 @@
 // that use comes before burning. Call on_period() every kWindowPeriod as long as period_needed().
 //
 // A sender may be dropped and created again while its receiver lives. The receiver then sees the
-// counters go back, and opens a new session. A receiver of release 0.4 or older does not, and no
-// message makes it do so. The new sender therefore continues that session: see take_over().
+// counters go back, and opens a new session.
 //
 // To choose among consumers: the one with the largest part of its window free, ties in rotation.
 //
@@ -38,7 +37,7 @@ class WindowSender final {
   // `self` is this node's incarnation. Announcements are numbered from `announced` on: above all that
   // another WindowSender of this incarnation may have made to the same window.
   explicit WindowSender(Incarnation self, std::uint64_t announced = 0)
-      : self_(self), may_have_predecessor_(announced > 0), number_(announced), took_back_(announced > 0) {}
+      : self_(self), number_(announced), took_back_(announced > 0) {}
 
   // Items that may be sent now; 0 while the receiver is believed dead.
   std::uint64_t credit() const { return away_ ? 0 : limit_ - used_; }
@@ -93,12 +92,10 @@ class WindowSender final {
 
  private:
   wire::Announce announcement(bool query);
-  void take_over(const wire::WindowState& state);
   void hand_back(const wire::WindowState& state, std::vector<std::uint64_t>& tokens);
   bool starved() const { return want_ > 0 && credit() == 0; }
 
   Incarnation self_;
-  bool may_have_predecessor_;
   wire::Session session_;
   std::uint64_t limit_ = 0, used_ = 0, burned_ = 0;
   std::uint64_t passed_ = 0, heard_burned_ = 0;  // as the receiver stated

@@ -12,7 +12,7 @@ namespace {
 using Part = LineName::Part;
 constexpr std::size_t kPageBytes = 1 << 20;
 constexpr std::size_t kNameAt = 18, kBehindName = 10;  // in a key
-// The DEAD rows above kAdoptedRows. Release 0.3 would erase them from Part::kDead.
+// The DEAD rows above kAdoptedRows.
 constexpr auto kAdoptedPart = static_cast<Part>('e');
 
 // Calls use(number, value) for the rows of one part, while it returns true.
@@ -204,7 +204,7 @@ Result<std::vector<FoundLine>> find_lines(const Snapshot& store, WriteBatch& men
     if (end == BytesView::npos || end + kBehindName != key.size() ||
         key[end + 1] < static_cast<char>(Part::kHead) ||
         key[end + 1] > static_cast<char>(Part::kSent)) {
-      at->next();  // A later release has written this key.
+      at->next();  // The key belongs to no part that is read here.
       continue;
     }
     FoundLine& line = lines.emplace_back();

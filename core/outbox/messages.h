@@ -37,7 +37,7 @@ struct Rejoin {
 
   void fields(auto& f) {
     f.number(receiver).one(from).one(to).number(count).list(lost, limits::kStreamMemory + 1);
-    f.later(jobs, std::uint64_t{0}).later(lost_jobs, std::uint64_t{0});
+    f.number(jobs).number(lost_jobs);
   }
 };
 
@@ -78,7 +78,7 @@ struct Rows {
   void fields(auto& f) {
     f.text(name, limits::kDurableNameBytes).number(receiver).number(round).number(settled);
     f.one(before).number(epoch).number(skip, kLastNumber - before.number).payload(rows);
-    f.later(jobs, std::uint64_t{0}).later(moved, false);
+    f.number(jobs).flag(moved);
   }
 };
 
@@ -111,7 +111,7 @@ struct Ack {
     f.text(name, limits::kDurableNameBytes).number(receiver).number(nonce).number(counter);
     f.one(mark).number(window).text(closed, limits::kErrorBytes);
     f.list(passed, limits::kStreamMemory).list(skipped, limits::kStreamMemory).maybe(refusal);
-    f.later(jobs, std::uint64_t{0});
+    f.number(jobs);
   }
 };
 

@@ -22,7 +22,7 @@ std::size_t retained_size(EventRow event) {
   return event.bytes().size() + payload.size();
 }
 
-// The holder follows the event in its row, where earlier releases ignore it.
+// The holder follows the event in its row. Old rows have none.
 BytesView holder_in(BytesView row, const EventRow& event) {
   wire::Reader in(row.substr(std::min(row.size(), event.bytes().size())));
   const auto holder = in.at_end() ? BytesView{} : in.text(limits::kNameBytes);

@@ -181,7 +181,7 @@ void Stream::rejoin(Turn& turn) {
   const Number acked = mine.stream.acked;
   Rejoin rejoin{told_.receiver, told_.mark, position(acked), acked - passed_};
   rejoin.jobs = mine.stream.jobs;
-  // A store of release 0.2 has a mark, but no count of jobs.
+  // A mark that release 0.2 has stored has no count of jobs.
   if (rejoin.count > 0 && (told_.jobs > 0 || told_.mark.number == 0))
     rejoin.lost_jobs = rejoin.jobs - std::min(rejoin.jobs, told_.jobs);
   for (Number first = passed_ + 1; first <= acked; first = rejoin.lost.back().last + 1) {

@@ -2,7 +2,6 @@
 //
 // The NodeService records a sample in the first turn of each period. The log keeps
 // limits::kHistorySamples samples, and the link totals of the last two. Nothing is stored on disk.
-// The samples include jobs for consoles of release 0.3. Today's charts use core/engine/history.
 // Plain state, owned by the NodeService.
 #pragma once
 

@@ -1,14 +1,14 @@
 #include "core/peer/add_readiness.h"
 
 #include "core/base/words.h"
-#include "core/wire/released_errors.h"
+#include "core/call/retired_error.h"
 
 namespace headrace::progress {
 namespace {
 
 std::string refusal_of_store(const StoreParts& store) {
   const PeerConfig& config = store.node.config;
-  if (store.retired) return wire::retired_error(config.name).message;
+  if (store.retired) return call::retired_error(config.name).message;
   if (!store.room) return "the disk is full, so the node refuses new jobs; free some space";
   if (store.settings.freshness().written_off())
     return "the node was forgotten, so its jobs would not reach their cluster queues";
@@ -54,9 +54,7 @@ void report_readiness(const NodeContext& node, CallRouter& router, const StorePa
     report.refusal = refusal_of_store(*store);
   } else {
     report.refusal = fit_text(refusal_on_the_way(node, way, store), limits::kErrorBytes);
-    // Releases 0.1 and 0.2 cannot be asked, so this node's own store has to stand for the owner.
-    if (!is_known_to_lack(node.level_of(way.owner), Feature::kStatusReports))
-      report.owner = way.owner;
+    report.owner = way.owner;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/rows/hosts.h"
+#include "core/wire/frame.h"
 
 namespace headrace {
 
@@ -12,9 +13,7 @@ void MemberDetails::on_round_trip(const RoundTrip& trip) {
 }
 
 void MemberDetails::on_advert(const NodeId& member, const NodeAdvert& advert) {
-  const ProtocolLevel level = advert.level();
-  releases_[member] = {
-      std::string(advert.version.empty() ? release_of_level(level) : advert.version), level};
+  releases_[member] = advert.version;
 }
 
 void MemberDetails::forget(const NodeId& member) {
@@ -65,10 +64,10 @@ Member MemberDetails::describe(const MemberRecord& member, const Now& now) const
   row.host = host_of(about.name, about.tags);
   if (row.id == node_.config.id) {
     row.version = node_.config.version;
-    row.protocol_level = node_.config.advertised_level;
+    row.protocol_level = wire::kProtocolVersion;
   } else if (const auto release = releases_.find(row.id); release != releases_.end()) {
-    row.version = release->second.version;
-    row.protocol_level = release->second.level;
+    row.version = release->second;
+    row.protocol_level = wire::kProtocolVersion;
   }
   row.has_store = about.has_store;
   return row;

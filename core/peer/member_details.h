@@ -38,15 +38,10 @@ class MemberDetails final {
   void invariants() const;
 
  private:
-  struct Release {
-    std::string version;
-    ProtocolLevel level = kUnknownLevel;
-  };
-
   const NodeContext& node_;
   const MemberSecurity& security_;
   std::map<NodeId, PingFigures> pings_;
-  std::map<NodeId, Release> releases_;  // From the adverts. Kept while a member is offline.
+  std::map<NodeId, std::string> releases_;  // From the adverts. Kept while a member is offline.
 };
 
 }  // namespace headrace

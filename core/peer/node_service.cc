@@ -37,14 +37,10 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& cal
                     .cluster = config.cluster,
                     .data_endpoint = config.data_endpoint,
                     .has_store = config.has_store,
-                    .has_queues = true,
-                    .has_metrics = true,
-                    .has_security = true,
                     .listen_host = config.listen_host,
                     .lan = config.lan,
                     .security = std::string(trust::mode_name(config.security)),
-                    .admitted_users = config.admitted_users,
-                    .stated_level = kProtocolLevel};
+                    .admitted_users = config.admitted_users};
   parts.router.routing().describe_owner(call.set, greeting);
   if (call.asks_for_stores) {
     describe_other_owners(parts.router, greeting);
@@ -166,14 +162,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller& caller, call::Uns
 
 call::HistorySample present_sample(const ServiceParts& parts) {
   call::HistorySample sample{.events = parts.node.events.event_totals()};
-  if (parts.store == nullptr) return sample;
-  const auto counts = parts.store->owner->counts();
-  sample.succeeded = counts.succeeded;
-  sample.failed = counts.failed;
-  sample.retried = counts.retried;
-  sample.waiting = counts.waiting;
-  sample.running = counts.active;
-  sample.events += parts.store->relay->topics().sum();
+  if (parts.store != nullptr) sample.events += parts.store->relay->topics().sum();
   return sample;
 }
 

@@ -235,7 +235,6 @@ TurnOutput Peer::end_turn(const Now& now) {
   leaf_service_.end_turn(advert_due || node_.members_changed);
   revocations_.end_turn();
   router_.end_turn(node_.members_changed || was_ready_ != node_.membership.ready());
-  if ((advert_due || node_.members_changed) && intake_.has_topic_list()) topic_list_warning_.ask_new_owners();
   declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
   intake_.end_turn(turn_);
   store_used_set();
@@ -294,7 +293,7 @@ void Peer::metrics(MetricList& out) const {
   out.counter("headrace_frames_malformed_total", bad_frames_,
               "Incoming frames and messages that could not be decoded.");
   out.counter("headrace_messages_unknown_total", unknown_kinds_,
-              "Incoming messages of an unknown kind, usually from a newer release.");
+              "Incoming messages of an unknown kind.");
   out.counter("headrace_messages_misdirected_total", strange_mail_,
               "Incoming messages for another cluster, node or incarnation, or from no member.");
   out.gauge("headrace_clock_skew_seconds", static_cast<std::uint64_t>(member_details_.own_clock_skew() / std::chrono::seconds{1}),

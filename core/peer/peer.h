@@ -26,7 +26,6 @@
 #include "core/peer/loopback_warning.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
-#include "core/peer/topic_list_warning.h"
 #include "core/router/call_router.h"
 
 namespace headrace {
@@ -188,7 +187,6 @@ class Peer final : private NodePort {
   MemberDetails member_details_{node_, member_security_};
   LeafService leaf_service_{node_};
   HostReport host_report_{node_};
-  TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;
   std::unique_ptr<NodeService> service_;
 

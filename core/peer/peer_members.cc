@@ -150,8 +150,7 @@ void Peer::follow(const AdvertChanged& change) {
   if (engine_) engine_->on_advert(change.id, *advert);
   tell_of_replaced_stores(change.id);
   if (node_.config.is_leaf() || node_.membership.is_leaf(change.id)) return;
-  node_.events.set_member(change.id, member->life->incarnation, advert->level(),
-                          advert->registrations);
+  node_.events.set_member(change.id, member->life->incarnation, advert->registrations);
 }
 
 void Peer::tell_of_replaced_stores(const NodeId& changed) {
@@ -166,7 +165,6 @@ void Peer::publish_advert() {
   const auto durables = engine_ ? advertise_durables(store()->settings, config.id) : Bytes{};
   NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
                     config.credential, config.security, config.version};
-  advert.stated_level = config.advertised_level;
   advert.credential_key = config.credential_key;
   if (engine_) {
     advert.succeeds = engine_->succeeds();
@@ -180,7 +178,7 @@ void Peer::publish_advert() {
   }
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
-  engine_->parts().owner->consumers().set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores, advert.level()});
+  engine_->parts().owner->consumers().set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores});
 }
 
 std::vector<Member> Peer::members(const Now& now) const {

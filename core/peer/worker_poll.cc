@@ -63,7 +63,7 @@ void WorkerPoll::ask(MonoTime now, const NodeId& node) {
     const auto before = std::exchange(asked->second.idle, std::move(progress.idle_consumers));
     if (before.empty() && !asked->second.idle.empty()) found_idle_();
   };
-  // A quick refusal comes from a release that cannot report. Such a worker may well be busy.
+  // A quick refusal is no silence. Such a worker may well be busy.
   const auto on_failure = [this, now, node](const Error&) {
     const auto asked = nodes_.find(node);
     if (asked != nodes_.end() && asked->second.at == now)

@@ -54,7 +54,6 @@ std::size_t encoded_bytes(call::AddJobs add) {
 
 }  // namespace
 
-// Owners of release 0.1 know no parts: what they can take goes whole.
 bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes) {
   constexpr std::size_t kMost = limits::kLinkBytes - limits::kFrameBytes;
   if (end_of_part(add.jobs, 0, kMost) == add.jobs.size()) return false;

@@ -6,6 +6,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/workflow/item.h"
 #include "core/schedule/firing.h"
 #include "core/trust/pairing_advice.h"
 #include "core/value/value_codec.h"
@@ -440,16 +441,6 @@ tl::unexpected<Error> role_refusal(const CallerIdentity& identity, const std::st
   for (const auto& topic : identity.topics)
     message.append(std::exchange(joint, ", ")) += shown(topic);
   return fail(Code::kForbidden, message + ", so it may not " + deed);
-}
-
-Result<CallerIdentity> identity_to_forward(CallerIdentity identity, const call::Any& call,
-                                           const std::string& name, ProtocolLevel level) {
-  if (identity.role != trust::Role::kWorker || !is_known_to_lack(level, Feature::kLeaves))
-    return identity;
-  if (is_call_of_workers(call))
-    return fail(call::needs_upgrade(name, level, {Feature::kLeaves, "has no role worker"}));
-  identity.role = trust::Role::kClient;
-  return identity;
 }
 
 bool may_send_payloads(const IdentityPtr& identity) {

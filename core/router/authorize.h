@@ -56,11 +56,6 @@ bool may_use_setting(const CallerIdentity& identity, std::string_view name);
 // sentence "It may not ...".
 tl::unexpected<Error> role_refusal(const CallerIdentity& identity, const std::string& deed);
 
-// The identity with which a call is forwarded to the node `name`. A node without
-// Feature::kLeaves does not know the role worker, and gets the role client if that is enough.
-Result<CallerIdentity> identity_to_forward(CallerIdentity identity, const call::Any& call,
-                                           const std::string& name, ProtocolLevel level);
-
 // False if none of the calls that the identity may make has a payload.
 bool may_send_payloads(const IdentityPtr& identity);
 

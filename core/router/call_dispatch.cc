@@ -167,24 +167,6 @@ void CallRouter::pass_on(Ticket ticket, call::HandOver&, const NodeId&) {
   close_call(ticket, call::to_bytes(Headway{}));  // There is nothing to hand over.
 }
 
-void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)> then) {
-  const Ticket hello = pending_calls_.open({}, turn_.mono + timers::kCallTimeout);
-  pending_calls_.at(hello).then = [then = std::move(then)](const Answer& answer) {
-    then(std::get<Greeting>(answer));
-  };
-  forward(hello, call::Hello{}, member);
-}
-
-// A node without the feature would ignore the call. send_call() knows that from the node's advert,
-// but the advert may not have arrived. Every release answers a Hello, so a Hello goes along, and
-// its answer ends the call if no other answer will come.
-void CallRouter::refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need) {
-  greet(to, [this, ticket, need](const Greeting& greeting) {
-    if (supports(greeting.level(), need.feature)) return;
-    close_call(ticket, fail(call::needs_upgrade(greeting.name, greeting.level(), need)));
-  });
-}
-
 void CallRouter::dispatch(Ticket ticket, call::Any& call) {
   auto* joined = call::joined_add(call);
   if (joined != nullptr && split_if_partly_stored(ticket, *joined)) return;
@@ -209,12 +191,6 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
         to.is_zero() && server == call::Server::kAnyStore ? routing_.any_owner(call) : to;
     PendingCalls::Entry& open = pending_calls_.at(ticket);
     open.relayable = server == call::Server::kNode && !open.changes;
-    // A leaf's advert arrives with its greeting, so its store knows what the leaf supports.
-    const bool may_be_leaf = open.relayable && (node_.membership.find(next) == nullptr ||
-                                                node_.membership.is_leaf(next));
-    if (const auto* need = call::need_of(call);
-        need != nullptr && !need->only_to_forward && !may_be_leaf)
-      refuse_if_unsupported(ticket, next, *need);
     pass_on(ticket, which, next);
   };
   std::visit(route, call);

@@ -29,9 +29,9 @@ bool is_known_when_repeated(const call::Any& call) {
 
 // The owner needs a limited identity to authorize the call, and any other credential to record it
 // in new jobs. A retry and a schedule add jobs too.
-bool needs_identity(const IdentityPtr& identity, const call::Any& call, ProtocolLevel owner) {
+bool needs_identity(const IdentityPtr& identity, const call::Any& call) {
   if (is_limited(identity)) return true;
-  return !credential_of(identity).empty() && !is_known_to_lack(owner, Feature::kJobCredentials) &&
+  return !credential_of(identity).empty() &&
          (call::adds(call) || std::holds_alternative<call::ChangeJobs>(call) ||
           std::holds_alternative<call::RetryParents>(call) ||
           std::holds_alternative<call::ChangeSchedule>(call));
@@ -90,10 +90,6 @@ void CallRouter::send_adds() {
     return;
   while (const auto next = pending_calls_.adds().next(turn_.mono)) {
     PendingCalls::Entry& add = pending_calls_.at(next->number);
-    if (add.joined && !routing_.takes_joined_adds(*owner)) {
-      split_for_released_owner(next->number);
-      continue;
-    }
     pending_calls_.adds().prepare(*next, *add.question, caller_id_);
     send_call(next->number);
   }
@@ -170,17 +166,6 @@ void CallRouter::send_call(Ticket ticket) {
   }
   if (auto met = routing_.check_demand(*call.question, *owner); !met)
     return close_call(ticket, fail(met.error()));
-  if (call::needs_queues(*call.question) &&
-      is_known_to_lack(node_.level_of(*owner), Feature::kQueues)) {
-    return close_call(ticket, fail(call::has_no_queues(node_.membership.find(*owner)->about().name,
-                                                       *call.question)));
-  }
-  if (const auto* need = call::need_of(*call.question); need != nullptr && !need->only_to_forward) {
-    if (const auto level = node_.level_of(*owner); is_known_to_lack(level, need->feature)) {
-      const auto& name = node_.membership.find(*owner)->about().name;
-      return close_call(ticket, fail(call::needs_upgrade(name, level, *need)));
-    }
-  }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) {
     const auto left =
         std::clamp(call.deadline, turn_.mono, turn_.mono + timers::kLongestPatience) - turn_.mono;
@@ -209,13 +194,9 @@ void CallRouter::send_call(Ticket ticket) {
            return blob;
          });
   const auto lane = call::lane_of(*call.question, message);
-  if (call.caller.identity &&
-      needs_identity(call.caller.identity, *call.question, node_.level_of(*owner))) {
-    auto identity = identity_to_forward(*call.caller.identity, *call.question,
-                                        node_.owners.name_of(*owner), node_.level_of(*owner));
-    if (!identity) return close_call(ticket, fail(identity.error()));
+  if (needs_identity(call.caller.identity, *call.question)) {
     const Bytes inner = std::exchange(message, {});
-    encode(message, CallOnBehalf{std::move(*identity), inner});
+    encode(message, CallOnBehalf{*call.caller.identity, inner});
   }
   call.sent = node_.receipts.send(turn_, *owner, lane, std::move(message));
   call.lane = lane;
@@ -241,7 +222,7 @@ void CallRouter::cancel(Ticket ticket) {
 void CallRouter::cancel_forwarded(Ticket ticket) {
   const PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (call.state != PendingCalls::State::kAsked || !node_.is_live(call.asked_of)) return;
-  Bytes message = call::cancellation(ticket, *call.question, node_.level_of(call.asked_of));
+  Bytes message = call::cancellation(ticket, *call.question);
   if (!message.empty()) turn_.send(call.asked_of, wire::Lane::kControl, std::move(message));
 }
 
@@ -337,7 +318,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
     if (call->relays->failed.insert(from).second) ask_owner(reply.call);
     return;
   }
-  Error error = reply.code == 0 ? Error{} : error_of(reply, node_.owners.name_of(from));
+  Error error = reply.code == 0 ? Error{} : error_of(reply);
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
     call->silent.erase(from);

@@ -20,7 +20,7 @@ namespace headrace {
 namespace {
 
 constexpr std::chrono::seconds kLastLook{10};  // for the answer to whoever has waited in vain
-// What is told of jobs beside that which release 0.1 tells: no answer fails for it.
+// Room for the details of jobs, so that no answer fails because of them.
 constexpr std::size_t kDetails = 2 << 20;
 // Larger replies go over the data lane between nodes.
 constexpr std::size_t kControlBody = 16 << 10;

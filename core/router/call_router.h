@@ -41,8 +41,6 @@ class CallRouter final {
   // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.
   void ask_own(call::Any call, std::function<void(const Answer&)> then,
                std::function<void(const Error&)> failed = {});
-  // Asks a member what it supports. `then` is not called if the member does not answer.
-  void greet(const NodeId& member, std::function<void(const Greeting&)> then);
   // These two take a call, an answer or a piece of a payload. They return false if `kind` is none
   // of those, and fail `in` if the message is malformed.
   bool receive_from_node(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
@@ -81,7 +79,7 @@ class CallRouter final {
   // --- What membership finds out.
   void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
   void on_forgotten(const NodeId& node) {
-    routing_.forget(node);
+    routing_.choice().forget(node);
     node_identities_.forget(node);
     payloads_.forget(Bytes(node.raw()));
   }
@@ -121,7 +119,6 @@ class CallRouter final {
   void split(Ticket ticket, call::AddJobs add, const TakeSingle& take);
   bool split_if_refused(Ticket ticket, call::Any& call);
   bool split_if_partly_stored(Ticket ticket, call::AddJobs& add);
-  void split_for_released_owner(Ticket ticket);
   void collect(Ticket ticket, Ticket part, const Result<Answer>& answer);
 
   // call_dispatch.cc
@@ -129,7 +126,6 @@ class CallRouter final {
   Result<void> prepare(PendingCalls::Entry& open, Call& call);
   template <typename Call>
   void pass_on(Ticket ticket, Call& call, const NodeId& to);
-  void refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need);
   Error has_no_store() const;
   void serve_at_store(Ticket ticket, call::Any& call);
 

@@ -28,7 +28,7 @@ struct Caller {
   bool leaf = false;  // The node is a leaf of this store.
   bool has_fixed_deadline = false;
 
-  // Whether a result above `result_bytes` stays unread. No release has such a low limit of its own.
+  // Whether a result above `result_bytes` stays unread. No caller has such a low limit of its own.
   bool skips_large_result() const { return result_bytes < limits::kResultInRow; }
   std::uint64_t result_bytes_to_read() const {
     return skips_large_result() ? result_bytes : limits::kResultBytes;

@@ -64,7 +64,6 @@ void CallRouter::follow_job(Ticket ticket, const JobId& job, const NodeId& owner
   forward(ticket, call::WaitJob{job}, owner);
 }
 
-// Releases 0.1 and 0.2 send no hint.
 void CallRouter::take_hint(PendingCalls::Entry& call, BytesView body) {
   LookupHint hint;
   if (!call::from_bytes(body, hint)) return;

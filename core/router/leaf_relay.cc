@@ -32,8 +32,7 @@ std::optional<NodeId> CallRouter::choose_relay(Ticket ticket) {
   const MemberRecord* best = nullptr;
   for (const MemberRecord& store : node_.membership.members()) {
     if (!store.about().has_store || !store.live() || store.id() == node_.config.id ||
-        failed.contains(store.id()) ||
-        is_known_to_lack(node_.level_of(store.id()), Feature::kLeaves))
+        failed.contains(store.id()))
       continue;
     if (best == nullptr || rank(store) < rank(*best)) best = &store;
   }

@@ -37,7 +37,7 @@ const std::optional<NodeId>& OwnerChoice::choose() {
   if (chosen_ || store_ != nullptr) return chosen_;
   find_named();
   const auto found = find();
-  // The advert tells which calls the owner's release understands.
+  // The advert tells whether the store uses a replica set.
   if (found && (members_.has_view() || !members_.advert(*found).empty())) chosen_ = resolve(*found);
   return chosen_;
 }

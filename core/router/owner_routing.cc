@@ -6,7 +6,6 @@
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/lookup_hint.h"
-#include "core/wire/released_errors.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
 
@@ -29,17 +28,7 @@ void OwnerRouting::open(const StorePort* store, UsedSet::Start start) {
 }
 
 void OwnerRouting::on_advert(const NodeId& node, const NodeAdvert& advert) {
-  if (supports(advert.level(), Feature::kJoinedAdds)) {
-    takes_joined_.insert(node);
-  } else {
-    takes_joined_.erase(node);
-  }
   if (choice_.is_elsewhere()) new_durables_.heard(node_.turn.mono, node, advert.durables);
-}
-
-void OwnerRouting::forget(const NodeId& node) {
-  choice_.forget(node);
-  takes_joined_.erase(node);
 }
 
 bool OwnerRouting::notice_end_of_hand_over() {
@@ -157,25 +146,22 @@ std::string OwnerRouting::owner_trouble(const PendingCalls::Entry& call) const {
            "or ID, and that it runs in the same cluster";
   }
   if (call::adds(*call.question) && node_.is_live(to) && awaits_hand_over()) {
-    return "node " + node_.config.name + ' ' + wire::kHandsOver + node_.owners.name_of(to) + ": " +
-           store_->why_not_handed_over();
+    return "node " + node_.config.name + " must first hand its earlier jobs over to " +
+           node_.owners.name_of(to) + ": " + store_->why_not_handed_over();
   }
   return {};
 }
 
 NodeId OwnerRouting::any_owner(const call::Any& call) {
   const auto own = choice_.choose();
-  const auto lacks_queues = [this](const NodeId& node) {
-    return is_known_to_lack(node_.level_of(node), Feature::kQueues);
-  };
-  if (!own || (node_.is_live(*own) && !lacks_queues(*own))) return {};
+  if (!own || node_.is_live(*own)) return {};
   // A new schedule gets its home from the store that records it, so that store must use the set.
   const bool needs_user =
       std::holds_alternative<call::ChangeSchedule>(call) && node_.owners.is_set(*own);
   if (needs_user && is_schedule_by_hand(call)) return {};
   for (const auto& member : node_.membership.members()) {
     if (needs_user && node_.owners.role(member.id()).uses != *own) continue;
-    if (member.live() && member.about().has_store && !lacks_queues(member.id())) return member.id();
+    if (member.live() && member.about().has_store) return member.id();
   }
   return {};
 }

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -40,8 +39,6 @@ class OwnerRouting final {
 
   // --- What the adverts say.
   void on_advert(const NodeId& node, const NodeAdvert& advert);
-  void forget(const NodeId& node);
-  bool takes_joined_adds(const NodeId& node) const { return takes_joined_.contains(node); }
   // The value of Transact::announced, for a publish that goes to the owner.
   Bytes announce_durables() const { return new_durables_.announce(node_.turn.mono); }
 
@@ -75,7 +72,6 @@ class OwnerRouting final {
   const StorePort* store_ = nullptr;
   OwnerChoice choice_;
   NewDurables new_durables_;
-  std::set<NodeId> takes_joined_;   // The nodes whose adverts show that they know joined adds.
   bool awaited_hand_over_ = false;  // As of the end of the last turn.
 };
 

@@ -47,23 +47,6 @@ bool CallRouter::split_if_partly_stored(Ticket ticket, call::AddJobs& add) {
   return true;
 }
 
-// The caller sends the single adds.
-void CallRouter::split_for_released_owner(Ticket ticket) {
-  PendingCalls::Entry& joined = pending_calls_.at(ticket);
-  const auto state = joined.state;
-  const NodeId asked_of = joined.asked_of;
-  split(ticket, std::get<call::AddJobs>(std::move(*joined.question)),
-        [&](Ticket part, call::Any& single) {
-          PendingCalls::Entry& entry = pending_calls_.at(part);
-          entry.state = state;
-          entry.asked_of = asked_of;
-          entry.adds = true;
-          entry.ids = {joined.ids[part - ticket - 1]};
-          entry.question = std::make_unique<call::Any>(std::move(single));
-          pending_calls_.adds().open(part, *entry.question, state == PendingCalls::State::kAsked);
-        });
-}
-
 void CallRouter::collect(Ticket ticket, Ticket part, const Result<Answer>& answer) {
   PendingCalls::Entry* joined = pending_calls_.find(ticket);
   if (joined == nullptr) return;

@@ -140,8 +140,7 @@ bool Declared::is_outdated(const NodeId& node, std::uint64_t name, std::uint64_t
   if (!wanted || wanted->definition == definition) return false;
   const auto upholds = [&](const NodeId& one) {
     const auto hashes = find(one, name);
-    return hashes &&
-           (hashes->definition == definition || (hashes->definition == 0 && one == declarer.node));
+    return hashes && hashes->definition == definition;
   };
   return !upholds(self_) &&
          std::ranges::none_of(others_, [&](const auto& other) { return upholds(other.first); });

@@ -22,7 +22,7 @@ std::uint64_t definition_hash(ScheduleDefinition definition);
 
 class Declared final {
  public:
-  // What an advert says about a declaration besides its name. Release 0.2 says neither.
+  // What an advert says about a declaration besides its name.
   struct Hashes {
     std::uint64_t definition = 0;
     std::uint64_t handler = 0;  // 0: the program has named no handler

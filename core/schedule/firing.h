@@ -9,7 +9,7 @@ namespace headrace::schedule {
 // Each job of a schedule has a tag that consists of this prefix and the schedule's name.
 inline constexpr std::string_view kTag = "schedule:";
 
-// These two are part of the protocol. All nodes of all releases must compute the same values.
+// Stored jobs and marks depend on these two, so their values must never change.
 std::uint64_t name_hash(std::string_view name);
 JobId firing_id(std::string_view name, WallTime due);
 // The name_hash() of the only schedule for which firing_id() can return this ID.

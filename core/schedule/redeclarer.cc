@@ -9,8 +9,6 @@ constexpr Millis kCheckEvery{1'000};
 constexpr Millis kCheckUnanswered{5'000};
 // The record of a program that has just started can arrive before its advert.
 constexpr Millis kAdvertWithin{2'000};
-// A store of release 0.2 answers with all schedules, so it is asked less often.
-constexpr Millis kPauseForRow{5};
 
 }  // namespace
 
@@ -29,13 +27,9 @@ std::vector<Redeclarer::Change> Redeclarer::on_answer(MonoTime now, const Schedu
   const auto earlier = std::exchange(suspects_, {});
   std::vector<Change> changes;
   bool prunes = false;
-  Millis pause = kCheckEvery;
   for (const auto& [info, definition] : answer.rows) {
     const std::pair key{name_hash(info.name), definition_hash(definition)};
-    if (!declared_.is_outdated(self_, key.first, key.second, info.declarer)) {
-      pause += kPauseForRow;
-      continue;
-    }
+    if (!declared_.is_outdated(self_, key.first, key.second, info.declarer)) continue;
     if (!own.declared.contains(key.first)) {
       prunes = true;
       continue;
@@ -66,7 +60,7 @@ std::vector<Redeclarer::Change> Redeclarer::on_answer(MonoTime now, const Schedu
   }
   if (suspects_.empty())
     after_ = answer.more && !answer.rows.empty() ? answer.rows.back().info.name : "";
-  ask_at_ = now + pause;
+  ask_at_ = now + kCheckEvery;
   return changes;
 }
 

@@ -73,7 +73,8 @@ void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
 }
 
 // A set fails over by itself, and a failover node could fire a time twice. Failover is turned off
-// in the stored definition, because nodes of earlier releases know nothing of sets.
+// in the stored definition, because a store that starts while the set is offline cannot know that
+// the home is a set.
 void Scheduler::withhold_failover(Record& record) const {
   const NodeId home = port_.successor(record.home);
   const bool was_withheld = record.failover_withheld && home == record.home;
@@ -82,7 +83,7 @@ void Scheduler::withhold_failover(Record& record) const {
   if (record.failover_withheld) record.definition.failover = false;
 }
 
-// The set has inherited these schedules, or a node of an earlier release has stored them.
+// The set has inherited these schedules, or their records were stored with failover.
 void Scheduler::mend_failover(Turn& turn) {
   for (const auto& name : std::exchange(to_mend_, {})) {
     const auto at = entries_.find(name);
@@ -123,7 +124,7 @@ Result<ScheduleAnswer> Scheduler::move(Turn& turn, const call::ChangeSchedule& c
   if (!exchange_.is_there(call.to)) {
     return fail(Code::kUnreachable,
                 "cannot move schedule " + call.name +
-                    ", because the new home node is offline or runs release 0.1");
+                    ", because the new home node is offline");
   }
   return give_home(turn, entry, call.to, call.change).and_then([&] {
     return view(turn, {call.name});

@@ -34,8 +34,8 @@ bool Scheduler::is_stranded(const Entry& entry, WallTime now) {
   return now >= kClockIsSet && entry.floor() > now + kLongestWait;
 }
 
-// Marks only ever rise, and the other nodes have copies. A new `born` makes every node, of any
-// release, discard its copy. `entry` does not survive that.
+// Marks only ever rise, and the other nodes have copies. A new `born` makes every node discard
+// its copy. `entry` does not survive that.
 void Scheduler::restart(Turn& turn, Entry& entry) {
   const Mark before = *entry.mark;
   Record record = entry.record;

@@ -11,14 +11,11 @@ constexpr Millis kReportedAwaited{5'000};   // time to meet a node that a third 
 
 }  // namespace
 
-void ExpectedRecords::set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
-                          std::uint64_t unnamed) {
-  const bool hinted = std::exchange(seen_[node].unnamed, unnamed) != unnamed && unnamed != 0;
-  if (named.empty() && !hinted && !awaits(node)) return;
+void ExpectedRecords::set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named) {
+  if (named.empty() && !awaits(node)) return;
   Lack& lack = lacking_.try_emplace(node, Lack{now + kWarnOfLackAfter}).first->second;
   lack.give_up_at = kNever;
   lack.named = std::move(named);
-  lack.needs_pull = lack.needs_pull || hinted;
 }
 
 void ExpectedRecords::add_reported(MonoTime now, const NodeId& node, RecordVersion record) {
@@ -29,13 +26,12 @@ void ExpectedRecords::add_reported(MonoTime now, const NodeId& node, RecordVersi
 }
 
 void ExpectedRecords::pulled(const NodeId& node, std::uint64_t top) {
-  auto& known = seen_[node].top;
+  auto& known = pulled_[node];
   known = std::max(known, top);
-  if (const auto at = lacking_.find(node); at != lacking_.end()) at->second.needs_pull = false;
 }
 
 void ExpectedRecords::gone(MonoTime now, const NodeId& node) {
-  seen_.erase(node);
+  pulled_.erase(node);
   if (const auto at = lacking_.find(node); at != lacking_.end())
     at->second.give_up_at = std::min<MonoTime>(at->second.give_up_at, now + kLackOutlastsNode);
 }
@@ -44,8 +40,8 @@ void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
   for (auto at = lacking_.begin(); at != lacking_.end();) {
     const NodeId& node = at->first;
     Lack& lack = at->second;
-    const auto seen = seen_.find(node);
-    const std::uint64_t top = seen == seen_.end() ? 0 : seen->second.top;
+    const auto seen = pulled_.find(node);
+    const std::uint64_t top = seen == pulled_.end() ? 0 : seen->second;
     const auto has_arrived = [&](const RecordVersion& record) {
       const StoredSetting* here = table.find(record.name);
       return record.counter <= top || (here != nullptr && here->stamp.counter >= record.counter);
@@ -56,7 +52,7 @@ void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
       lack.reported.reset();
       lack.reported_until = kNever;
     }
-    const bool lacks = lack.needs_pull || !lack.named.empty() || lack.reported;
+    const bool lacks = !lack.named.empty() || lack.reported;
     if (lacks && now >= lack.give_up_at) {
       note_giving_up(node);
     } else if (lacks && now >= lack.warn_at) {

@@ -28,10 +28,8 @@ class ExpectedRecords final {
  public:
   explicit ExpectedRecords(NameOfNode name_of) : name_of_(std::move(name_of)) {}
 
-  // Replaces what the advert of `node` names. The advert of release 0.2 names no records. For such
-  // a node, `unnamed` is a hash of the advert's hints at records. A new hash requires one pull.
-  void set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
-           std::uint64_t unnamed);
+  // Replaces what the advert of `node` names.
+  void set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named);
   // A third node has seen an advert of `node` that names `record`. This node may never meet `node`,
   // so the wait is bounded.
   void add_reported(MonoTime now, const NodeId& node, RecordVersion record);
@@ -54,12 +52,8 @@ class ExpectedRecords final {
   struct Lack {
     MonoTime warn_at = kNever, give_up_at = kNever;
     std::vector<RecordVersion> named{};
-    bool needs_pull = false;
     std::optional<RecordVersion> reported{};
     MonoTime reported_until = kNever;
-  };
-  struct Seen {
-    std::uint64_t top = 0, unnamed = 0;
   };
 
   void note_giving_up(const NodeId& node);
@@ -67,7 +61,7 @@ class ExpectedRecords final {
 
   const NameOfNode name_of_;
   std::map<NodeId, Lack> lacking_;
-  std::map<NodeId, Seen> seen_;  // of live members, in their present incarnation
+  std::map<NodeId, std::uint64_t> pulled_;  // `top` of live members, in their present incarnation
   std::vector<Note> notes_;
 };
 

@@ -33,10 +33,9 @@ void SharedSettings::review(MonoTime now) {
   sync_at_ = now;
 }
 
-void SharedSettings::expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
-                            std::uint64_t unnamed) {
+void SharedSettings::expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named) {
   if (is_retired(node)) return;
-  expected_.set(now, node, std::move(named), unnamed);
+  expected_.set(now, node, std::move(named));
   review(now);
 }
 

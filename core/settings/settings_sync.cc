@@ -14,7 +14,6 @@ constexpr Nanos kSoon{std::chrono::seconds{1}};
 constexpr Millis kAgain{200};             // between two requests that somebody waits for
 constexpr Millis kAnswerTime{2000};       // for each step of a pull
 constexpr unsigned kSteps = 8'192;        // of one pull: a full table takes some two thousand
-constexpr unsigned kIgnoredPulls = 2;     // in a row; a single one may just have been lost
 constexpr std::size_t kRangeBytes = 16 << 10;
 constexpr std::int64_t kServedBytes = 8'000'000;  // a second, to all together
 constexpr std::size_t kEntryHead = 32;            // what a name comes with
@@ -111,11 +110,6 @@ void SharedSettings::tick(MonoTime now) {
   }
   review(now);
   if (pull_ && now >= pull_->deadline) {
-    // A store of release 0.2 that has removed this node's record compares digests, but ignores pulls
-    // until the node registers with a higher version.
-    const auto from = others_.find(pull_->from);
-    const bool ignored = pull_->steps == 0 && from != others_.end() && from->second.live;
-    if (ignored && ++unanswered_pulls_ == kIgnoredPulls && !is_retired(self_)) unregistered_ = true;
     pull_.reset();
     sync_soon(now, {});
   }
@@ -254,7 +248,6 @@ void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRan
 
 void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRecords& records) {
   if (!pull_ || pull_->from != from || pull_->number != records.pass) return;
-  unanswered_pulls_ = 0;
   for (const auto& record : records.records) {
     if (accept(record, false)) pull_->found = true;
   }

@@ -88,8 +88,7 @@ class SharedSettings final {
   void set_discovery(Freshness::Discovery state) { freshness_.set_discovery(std::move(state)); }
   void held_up(Nanos duration) { freshness_.held_up(duration); }
   // The records that the advert of a live store names: see ExpectedRecords::set().
-  void expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
-              std::uint64_t unnamed = 0);
+  void expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named);
   void expect_reported(MonoTime now, const NodeId& node, RecordVersion record);
   void restarted(MonoTime now, const NodeId& node) { expected_.gone(now, node); }
   void review(MonoTime now);
@@ -198,7 +197,6 @@ class SharedSettings final {
   bool missed_records_ = false;  // it has just learnt that others did not count it as a keeper
   bool behind_ = false;          // at the last review
   unsigned rounds_ = 0;          // of ask_around(), since it fell behind
-  unsigned unanswered_pulls_ = 0;
 
   bool compared_ = false;  // it has been equal with another store since its start
   MonoTime sync_at_ = kNever;

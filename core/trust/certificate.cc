@@ -15,7 +15,7 @@ namespace headrace::trust {
 namespace {
 
 constexpr std::array<std::string_view, 4> kRoleNames{"node", "client", "viewer", "worker"};
-// The cluster is a fifth field. It is omitted if it is empty, because release 0.3 refuses it.
+// The cluster is a fifth field. It is omitted if it is empty, as in certificates of release 0.3.
 constexpr std::size_t kCertificateFields = 4;
 
 // The same rule as for the cluster of a node.

@@ -3,7 +3,7 @@
 //
 // A lane keeps the order of its messages. So when the other node answers a small probe, everything
 // that was sent before the probe has arrived or is lost, whatever buffers lie between the nodes. The
-// probe is a Hello, which every release answers at once. The answer is the receipt.
+// probe is a Hello, which every node answers at once. The answer is the receipt.
 //
 // Owned by the NodeContext. One thread. It has no timer: a caller that must wait asks again.
 #pragma once

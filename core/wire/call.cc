@@ -1,6 +1,6 @@
 #include "core/wire/call.h"
 
-#include "core/wire/released_errors.h"
+#include "core/base/reason.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -26,14 +26,14 @@ void encode(Bytes& bytes, const CancelCall& cancel) {
 
 void encode(Bytes& bytes, const WaitCause& cause) {
   Writer out(bytes);
-  out.array(cause.advances ? 4 : 3).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);
-  if (cause.advances) out.boolean(true);
+  out.array(4).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);
+  out.boolean(cause.advances);
 }
 
 bool decode(Reader& in, WaitCause& cause) {
   cause.call = in.u64();
   cause.text = in.bin(limits::kErrorBytes);
-  cause.advances = !in.at_end() && in.boolean();
+  cause.advances = in.boolean();
   return in.ok();
 }
 
@@ -64,10 +64,8 @@ bool decode(Reader& in, AnswerMessage& reply) {
   return in.ok();
 }
 
-Error error_of(const AnswerMessage& reply, const std::string& sender) {
-  Error error{static_cast<Code>(reply.code), std::string(reply.message), reply.reason};
-  if (error.reason == Reason::kNone) error.reason = reason_of_released(error, sender);
-  return error;
+Error error_of(const AnswerMessage& reply) {
+  return {static_cast<Code>(reply.code), std::string(reply.message), reply.reason};
 }
 
 void encode(Bytes& bytes, const ClientEventMessage& event) {

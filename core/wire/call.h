@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "core/wire/codec.h"
@@ -32,8 +31,8 @@ struct AnswerMessage {
   Error::Reason reason{};
 };
 
-// The error of an answer whose code is not 0. `sender` is the name of the node that has answered.
-Error error_of(const AnswerMessage& reply, const std::string& sender = {});
+// The error of an answer whose code is not 0.
+Error error_of(const AnswerMessage& reply);
 
 // Why a call has no answer yet. A caller that gives up puts it into its error.
 struct WaitCause {

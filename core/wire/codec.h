@@ -5,8 +5,7 @@
 // go through msgpack-cxx; heads and batches go through here, because a visitor or an object tree for each of
 // some million small messages a second is what an event would mostly cost.
 //
-// A message is an array [kind, field, ...]. A reader takes the fields it knows and skips what a newer version
-// appended. Neither class is thread-safe.
+// A message is an array [kind, field, ...]. Neither class is thread-safe.
 #pragma once
 
 #include <cstdint>

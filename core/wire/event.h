@@ -51,7 +51,7 @@ struct PreviousEvent {
   WallTime time;
   BytesView topic;  // Empty if there is no previous event.
   unsigned depth = 0;
-  BytesView extras{};  // The short form can repeat these. See Feature::kRepeatedExtras.
+  BytesView extras{};  // The short form can repeat these.
 
   static PreviousEvent of(const EventMessage& event) {
     return {event.seq, event.time, event.topic, event.depth, event.extras};

@@ -116,11 +116,9 @@ bool decode(Reader& in, SettingRecord& record) {
 }
 
 void encode(Bytes& bytes, const SettingDigest& digest) {
-  const std::size_t later = digest.written_off ? 2 : digest.up_to_date ? 1 : 0;
-  auto out = begin(bytes, Kind::kSettingDigest, 4 + later);
+  auto out = begin(bytes, Kind::kSettingDigest, 6);
   out.u64(digest.hash).u64(digest.floor).u64(digest.top).u64(digest.turn);
-  if (later > 0) out.boolean(digest.up_to_date);
-  if (later > 1) out.boolean(digest.written_off);
+  out.boolean(digest.up_to_date).boolean(digest.written_off);
 }
 
 bool decode(Reader& in, SettingDigest& digest) {
@@ -128,8 +126,8 @@ bool decode(Reader& in, SettingDigest& digest) {
   digest.floor = in.u64();
   digest.top = in.u64();
   digest.turn = static_cast<std::uint8_t>(in.u64(kLastTurn));
-  digest.up_to_date = !in.at_end() && in.boolean();
-  digest.written_off = !in.at_end() && in.boolean();
+  digest.up_to_date = in.boolean();
+  digest.written_off = in.boolean();
   return in.ok();
 }
 

@@ -4,26 +4,14 @@
 #include "headrace/limits/shared_memory.h"
 
 namespace headrace::wire {
-namespace {
-
-// Reads an array of at least `known` fields, and skips the fields that a later version appends.
-template <typename Read>
-void read_pool_fields(Reader& in, std::size_t known, const Read& read) {
-  constexpr std::size_t kMost = 64;
-  auto count = in.array(kMost);
-  if (count < known) return in.fail();
-  read();
-  for (; count > known && in.ok(); --count) in.skip();
-}
-
-}  // namespace
 
 void encode(Writer& out, const PoolOffer& offer) {
   out.array(3).u64(offer.process).u64(offer.descriptor).u64(offer.token);
 }
 
 void decode(Reader& in, PoolOffer& offer) {
-  read_pool_fields(in, 3, [&] { offer = {in.u32(), in.u32(), in.u64()}; });
+  if (in.array(3) != 3) return in.fail();
+  offer = {in.u32(), in.u32(), in.u64()};
 }
 
 void encode(Writer& out, const std::vector<PoolReference>& references) {
@@ -37,13 +25,12 @@ void decode(Reader& in, std::vector<PoolReference>& references) {
   references.clear();
   std::uint64_t room = limits::kSharedFrameBytes;
   for (auto left = in.array(limits::kSharedFrameReferences); left > 0 && in.ok(); --left) {
-    read_pool_fields(in, 4, [&] {
-      const PoolReference reference{in.u64(), {in.u64(), in.u64(room), in.u64()}};
-      if (reference.blob == 0 || reference.block.stamp == 0) in.fail();
-      if (reference.block.size > limits::kEventPayloadBytes) in.fail();
-      room -= reference.block.size;
-      references.push_back(reference);
-    });
+    if (in.array(4) != 4) return in.fail();
+    const PoolReference reference{in.u64(), {in.u64(), in.u64(room), in.u64()}};
+    if (reference.blob == 0 || reference.block.stamp == 0) in.fail();
+    if (reference.block.size > limits::kEventPayloadBytes) in.fail();
+    room -= reference.block.size;
+    references.push_back(reference);
   }
 }
 

@@ -1,5 +1,5 @@
 // What nodes of one machine append to the messages of an event lane, so that payloads can travel
-// through shared memory. Releases 0.1 and 0.2 ignore the offer, and so never get a reference.
+// through shared memory.
 #pragma once
 
 #include <cstdint>

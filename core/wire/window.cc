@@ -8,15 +8,11 @@
 namespace headrace::wire {
 namespace {
 
-constexpr std::size_t kMostFields = 64;
-
-// Reads `known` fields by `read`, and passes over what a newer version appended.
+// Reads an array of `count` fields by `read`.
 template <typename Read>
-void fields(Reader& in, std::size_t known, Read&& read) {
-  auto count = in.array(kMostFields);
-  if (count < known) return in.fail();
+void fields(Reader& in, std::size_t count, Read&& read) {
+  if (in.array(count) != count) return in.fail();
   read();
-  for (; count > known && in.ok(); --count) in.skip();
 }
 
 std::uint64_t count_from(Reader& in) { return in.u64(limits::kWindowCount); }
@@ -101,7 +97,7 @@ void encode(Writer& out, const WindowState& state) {
 }
 
 void decode(Reader& in, WindowState& state) {
-  auto count = in.array(kMostFields);
+  const auto count = in.array(9);
   if (count < 8) return in.fail();
   state.session = session_from(in);
   state.sender = in.u64();
@@ -110,17 +106,12 @@ void decode(Reader& in, WindowState& state) {
   state.burned = count_from(in);
   state.ask = count_from(in);
   const auto flags = in.u64();
-  count -= 8;
   state.echo = (flags & kEcho) != 0;
   state.prove = (flags & kProve) != 0;
   state.full = (flags & kFull) != 0;
   state.held.clear();
-  if (state.full) {
-    if (count == 0) return in.fail();
-    read_runs(in, state.held);
-    --count;
-  }
-  for (; count > 0 && in.ok(); --count) in.skip();
+  if (state.full != (count == 9)) return in.fail();
+  if (state.full) read_runs(in, state.held);
   if (state.burned + state.passed > state.limit) in.fail();
 }
 
@@ -155,13 +146,12 @@ void encode(Writer& out, const LaneHead& head) {
 }
 
 void decode(Reader& in, LaneHead& head) {
-  auto count = in.array(kMostFields);
+  const auto count = in.array(5);
   if (count < 4) return in.fail();
   head.session = session_from(in);
   head.offset = count_from(in);
   head.size = in.u64(limits::kFrameBytes);
   if (count > 4) head.patience = in.u64();
-  for (; count > 5 && in.ok(); --count) in.skip();
 }
 
 void encode(Writer& out, const LaneMark& mark) {

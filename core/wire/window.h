@@ -2,7 +2,7 @@
 // windows of event lanes. core/flow gives these their meaning.
 //
 // Each struct is one msgpack value, an array of its fields, so that a message is put together from
-// several; fields of newer versions are passed over. decode() latches a failure in the Reader and
+// several. decode() latches a failure in the Reader and
 // bounds every number and list. A struct that decoded well has burned <= used <= limit.
 #pragma once
 

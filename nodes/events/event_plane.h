@@ -167,8 +167,7 @@ class EventPlane final : public EventPort {
   void run(RegistrationId id);
 
   // --- The loop.
-  void set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                  BytesView registrations) override;
+  void set_member(const NodeId& node, Incarnation life, BytesView registrations) override;
   void remove_member(const NodeId& node) override;
   void remove_leaving_member(const NodeId& node) override;
   void forget_member(const NodeId& node) override;

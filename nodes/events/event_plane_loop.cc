@@ -19,10 +19,9 @@ constexpr std::size_t kFramesAtOnce = 16;    // taken under one lock
 
 }  // namespace
 
-void EventPlane::set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                            BytesView registrations) {
+void EventPlane::set_member(const NodeId& node, Incarnation life, BytesView registrations) {
   Lock lock(mutex_);
-  const auto set = machine_.set_member(node, life, level, registrations, hooks_.mono());
+  const auto set = machine_.set_member(node, life, registrations, hooks_.mono());
   leave(lock);
   if (set) return;
   hooks_.note(LogCode::warning("event.registrations_invalid"),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/call/calls.h"
+#include "core/call/job/info_codec.h"
 
 namespace headrace::test {
 
@@ -26,9 +27,10 @@ Bytes encoded(const Numbered<Call>& numbered) {
 }
 
 inline std::optional<std::vector<JobInfo>> infos_in(BytesView body) {
-  FoundJobs found;
-  if (!call::from_body(body, {}, found)) return {};
-  return found.jobs;
+  wire::Reader in(body);
+  auto jobs = call::read_infos(in);
+  if (!in.ok()) return {};
+  return jobs;
 }
 
 }  // namespace headrace::test

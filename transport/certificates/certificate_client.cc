@@ -32,7 +32,7 @@ std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
     deadline_ = began_ + kOfferTime;
   if (item.state == ExchangeItem::State::kIncomplete && open && now < deadline_)
     return std::nullopt;
-  if (awaits_revocation_) {  // A server of release 0.3 closes the connection instead.
+  if (awaits_revocation_) {
     revocation_ = item.contents;
     return fail(own_refusal("has been revoked; " + trust::how_to_replace_revoked()));
   }
@@ -111,12 +111,7 @@ std::optional<Result<Listener>> CertificateClient::take_verdict(BytesView conten
   const std::string& cluster = security_->credential->certificate.cluster;
   if (verdict == Verdict::kOtherCluster)
     return fail(own_refusal("is bound to the cluster " + shown(cluster)));
-  if (verdict == Verdict::kOtherAuthority) {
-    return fail(own_refusal(
-        cluster.empty() ? "is from another authority or a newer release"
-                        : "is from another authority, or is bound to a cluster although that node "
-                          "runs release 0.3"));
-  }
+  if (verdict == Verdict::kOtherAuthority) return fail(own_refusal("is from another authority"));
   // Anybody could send this verdict, so a node stops only for the signed revocation.
   awaits_revocation_ = true;
   received_.clear();

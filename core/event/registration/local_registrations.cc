@@ -68,8 +68,7 @@ const RegistrationAdvert& LocalRegistrations::advert() {
   advert_.interests.clear();
   for (const auto& [interest, count] : interests_) {
     if (!is_told(interest)) continue;
-    // Beside one that differs in nothing else a subscription changes nothing for others, and nodes of
-    // the first release would take it for the same again.
+    // Beside one that differs in nothing else a subscription changes nothing for others.
     if (interest.aside && !advert_.interests.empty()) {
       Interest counted = interest;
       counted.aside = false;

@@ -28,8 +28,7 @@ class NamedFilter final {
 
   const std::string& name() const { return name_; }
   const ParamSet& params() const { return params_; }
-  // The prefix of an interest's selector. Release 0.1 cannot parse it, and so sends every event.
-  // With a separate field, release 0.1 would see duplicate interests and refuse them.
+  // The prefix of an interest's selector.
   const std::string& text() const { return text_; }
 
   void add_verdict(Bytes& verdicts, bool answer) const;

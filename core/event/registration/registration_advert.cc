@@ -8,13 +8,13 @@ namespace headrace {
 namespace {
 
 constexpr std::size_t kFields = 2;
-constexpr std::size_t kMaxFields = 64;  // newer versions append
+constexpr std::size_t kInterestFields = 6;  // at most
 constexpr std::uint64_t kSink = 1;
 constexpr std::uint64_t kInverted = 2;
 constexpr std::uint64_t kFlags = kSink | kInverted;
 
 Interest read_interest(wire::Reader& in) {
-  const auto fields = in.array(kMaxFields);
+  const auto fields = in.array(kInterestFields);
   if (fields < 2) in.fail();
   Interest interest;
   interest.topic = in.text(limits::kTopicBytes);
@@ -25,7 +25,6 @@ Interest read_interest(wire::Reader& in) {
   if (fields > 3) interest.group = in.text(limits::kTopicBytes);
   if (fields > 4) interest.latest = in.u64();
   if (fields > 5) interest.aside = in.boolean();
-  for (std::size_t i = 6; i < fields && in.ok(); ++i) in.skip();
   return interest;
 }
 
@@ -50,8 +49,7 @@ void encode(wire::Writer& out, const RegistrationAdvert& advert) {
 }
 
 void decode(wire::Reader& in, RegistrationAdvert& advert) {
-  const auto fields = in.array(kMaxFields);
-  if (fields < kFields) in.fail();
+  if (in.array(kFields) != kFields) in.fail();
   advert.version = in.u64();
   const auto count = in.array(limits::kRegistrations);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
@@ -59,7 +57,6 @@ void decode(wire::Reader& in, RegistrationAdvert& advert) {
     if (!advert.interests.empty() && advert.interests.back() >= interest) in.fail();
     if (in.ok()) advert.interests.push_back(std::move(interest));
   }
-  for (auto i = kFields; i < fields && in.ok(); ++i) in.skip();
 }
 
 }  // namespace headrace

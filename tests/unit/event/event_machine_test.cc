@@ -25,7 +25,6 @@ struct MachinePair {
   Now now{MonoTime{std::chrono::hours{1}}, {}};
   RegistrationId registration =
       subscriber.add({0, TopicPattern::parse("*").value()}, now.mono).value();
-  ProtocolLevel level = kProtocolLevel;  // Of the subscriber.
   std::uint64_t received = 0;
   std::vector<std::size_t> frame_sizes;
   std::function<void(const wire::EventMessage&)> callback = [](const wire::EventMessage&) {};
@@ -54,7 +53,7 @@ struct MachinePair {
     subscriber.collect(now);
     const auto output = subscriber.take_output(now.mono);
     if (output.advert)
-      REQUIRE(publisher.set_member(subscriber_id, 1, level, *output.advert, now.mono));
+      REQUIRE(publisher.set_member(subscriber_id, 1, *output.advert, now.mono));
     for (const auto& [to, message] : output.control)
       publisher.receive(subscriber_id, 1, message, {}, now);
     publisher.invariants();
@@ -65,7 +64,7 @@ struct MachinePair {
     const auto frame = std::make_shared<const Bytes>(std::move(bytes));
     frame_sizes.push_back(frame->size());
     wire::Reader in(*frame);
-    wire::decode_head(in);
+    in.skip();
     subscriber.receive(publisher_id, 1, in.rest(), frame, now);
   }
 
@@ -137,19 +136,17 @@ TEST_CASE("event machines keep their invariants with large payloads, full socket
   CHECK(pair.received == kEvents);
 }
 
-TEST_CASE("only a subscriber of this level gets the short form of events with a repeated topic") {
+TEST_CASE("a subscriber gets the short form of events with a repeated topic") {
   const Bytes payload(100, 'p');
   constexpr std::size_t kEvents = 400;
   MachinePair pair;
-  pair.level = GENERATE(values<ProtocolLevel>({kUnknownLevel, 3, kProtocolLevel}));
   pair.warm_up();
   for (std::size_t event = 0; event < kEvents; ++event) pair.publish("sensors.hall.7", payload);
   pair.send_frames();
   pair.run_callbacks();
   CHECK(pair.received == kEvents);
   const auto bytes_each = std::reduce(pair.frame_sizes.begin(), pair.frame_sizes.end()) / kEvents;
-  CAPTURE(pair.level, bytes_each);
-  CHECK((pair.level == kProtocolLevel ? bytes_each < 110 : bytes_each > 120));
+  CHECK(bytes_each < 110);
 }
 
 TEST_CASE("events keep their number, time and topic, also if a full queue interrupts a frame") {
@@ -225,7 +222,7 @@ TEST_CASE("a window of events that may not wait is kept until a new subscriber f
   }
 }
 
-TEST_CASE("large events and pieces share frames on a fast link, within the limits of release 0.1") {
+TEST_CASE("large events and pieces share frames on a fast link, within the limit for a frame") {
   const std::size_t size =
       GENERATE(as<std::size_t>{}, kLargeBytes, 200'000, 4 * limits::kChunkBytes + 7);
   const Bytes payload = random_bytes(size);
@@ -238,7 +235,6 @@ TEST_CASE("large events and pieces share frames on a fast link, within the limit
   };
   pair.stream(payload, (8 << 20) / size);
   CHECK(pair.largest_frame() > 2 * std::min(size, limits::kChunkBytes));
-  // Release 0.1 accepts frames of 2 MiB, and its receiver decodes pieces as this one does.
   CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFrameFieldsBytes);
   CHECK(pair.subscriber.intake().counts().malformed == 0);
 }

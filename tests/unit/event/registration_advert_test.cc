@@ -41,17 +41,6 @@ TEST_CASE("an advert has these bytes, both ways") {
   CHECK(back == advert);
 }
 
-TEST_CASE("an advert from a newer version is read as far as it is known") {
-  RegistrationAdvert advert;
-  REQUIRE(
-      decodes("\x94\x05\x91\x97\xa1"
-              "a\x01\xa0\xa0\x00\xc3\x07\xa3new\x91\x07"s,
-              advert));
-  RegistrationAdvert expected{5, {{"a", true}}};
-  expected.interests[0].aside = true;
-  CHECK(advert == expected);
-}
-
 TEST_CASE("an advert that breaks its rules is not read") {
   CHECK_FALSE(decodes(""));
   CHECK_FALSE(decodes("\x91\x05"s));

@@ -100,7 +100,7 @@ TEST_CASE("a node that was believed dead is served again, whichever side believe
   if (at_publisher) {
     world[0].remove_member(subscriber.id);
     CHECK(world[0].match_count("a") == 0);
-    world[0].set_member(subscriber.id, 1, kProtocolLevel, subscriber.advert);
+    world[0].set_member(subscriber.id, 1, subscriber.advert);
   }
   world.settle();
   REQUIRE(world[0].publish("a", {}, "second", kPatience)->dropped == 0);
@@ -120,7 +120,7 @@ TEST_CASE("under another incarnation a node goes on, and its registrations stay"
   auto& station = *world.stations[1];
   station.life = 5;
   world[1].restart(5);
-  world[1].set_member(world.stations[0]->id, 1, kProtocolLevel, world.stations[0]->advert);
+  world[1].set_member(world.stations[0]->id, 1, world.stations[0]->advert);
   world.settle();
   REQUIRE(world[0].publish("a", {}, "second", kPatience)->dropped == 0);
   world.settle();

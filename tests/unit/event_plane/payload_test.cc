@@ -95,7 +95,7 @@ TEST_CASE("what waits of a topic when a large payload joins it stays ahead of th
   REQUIRE(world[1].add_registration({"a"}, [&](const Event& event) {
     numbers.push_back(event.payload.size());
   }));
-  world[0].set_member(world.stations[1]->id, 1, kProtocolLevel, world.stations[1]->advert);
+  world[0].set_member(world.stations[1]->id, 1, world.stations[1]->advert);
   for (const std::size_t size : {100'000, 1'000'000, 10}) {
     world[0].publish_async("a", {}, kLargest.substr(0, size), kPatience, count);
   }

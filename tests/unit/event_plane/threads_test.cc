@@ -38,7 +38,7 @@ class TestNode {
       });
     };
     hooks.registrations_changed = [this](Bytes advert) {
-      other->post([this, advert = std::move(advert)] { other->plane->set_member(id, 1, kProtocolLevel, advert); });
+      other->post([this, advert = std::move(advert)] { other->plane->set_member(id, 1, advert); });
     };
     plane = std::make_unique<EventPlane>(EventPlaneConfig{id, 1, 99}, std::move(hooks));
   }

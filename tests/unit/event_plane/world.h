@@ -164,7 +164,7 @@ class World {
     if (!std::exchange(from.advertised, true)) {
       busy = true;
       for (std::size_t i = 0; i < stations.size(); ++i) {
-        if (i != me) stations[i]->plane->set_member(from.id, from.life, kProtocolLevel, from.advert);
+        if (i != me) stations[i]->plane->set_member(from.id, from.life, from.advert);
       }
     }
     return busy;

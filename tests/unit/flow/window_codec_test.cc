@@ -25,7 +25,7 @@ bool decodes(const Bytes& bytes, T& value) {
   return in.ok() && in.at_end();
 }
 
-// There and back, with a field of a newer version appended, and cut short at each byte.
+// There and back, with a surplus field, and cut short at each byte.
 template <typename T>
 void check_travels(const T& value) {
   const Bytes bytes = encoded(value);
@@ -33,10 +33,9 @@ void check_travels(const T& value) {
   REQUIRE(decodes(bytes, back));
   CHECK(back == value);
   REQUIRE((static_cast<unsigned char>(bytes[0]) & 0xf0) == 0x90);
-  Bytes newer = bytes + '\x01';
-  ++newer[0];
-  REQUIRE(decodes(newer, back));
-  CHECK(back == value);
+  Bytes longer = bytes + '\x01';
+  ++longer[0];
+  CHECK_FALSE(decodes(longer, back));
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     Reader in(BytesView(bytes).substr(0, size));
     decode(in, back);
@@ -58,7 +57,7 @@ WindowState a_state() {
 
 }  // namespace
 
-TEST_CASE("window messages travel, and pass over what newer versions append") {
+TEST_CASE("window messages travel, and are refused with too few or too many fields") {
   check_travels(WindowId{7, "default"});
   check_travels(kAnnounce);
   check_travels(ItemHead{kAnnounce});

@@ -444,7 +444,7 @@ TEST_CASE("A receiver opens a new session for a sender that has forgotten the wi
   Pair pair({4, 2});
   REQUIRE(pair.send() == Arrival::kTaken);
   const auto before = pair.sender.session();
-  // A sender of release 0.4 learns the session from a state, but ignores the counters.
+  // The sender may have learned the session from a state, whose counters it ignores.
   const auto known = GENERATE(false, true) ? before : wire::Session{};
   pair.receiver.on_announce(kKey, 3, {.number = 100, .session = known, .want = 9});
   pair.collect();

@@ -239,18 +239,3 @@ TEST_CASE("what was taken back from a receiver that lists it is named, until it 
   heard.held = {{1, 2, 4}};
   CHECK(sender.over(heard).empty());  // late: it was answered
 }
-
-TEST_CASE("A new sender continues the session of a receiver that opens no new one") {
-  WindowSender sender(3, 100);
-  auto old = state(1, 20, 12);
-  old.burned = 3;
-  hear(sender, old);
-  CHECK(sender.credit() == 0);  // The earlier sender may have used the numbers up to 17.
-  CHECK(sender.collect().mark.value().last() == 17);
-  old.passed = 17;
-  old.limit = 25;
-  hear(sender, old);
-  CHECK(sender.credit() == 5);
-  CHECK(sender.take_item(1).id().n == 18);
-  sender.invariants();
-}

@@ -5,11 +5,11 @@ headrace_test(unit_peer REGULAR_CASES LABELS cpu ci COST 130
           add_order_test.cc joined_adds_test.cc restored_copy_test.cc
           move_order_test.cc steady_adds_test.cc travelling_ids_test.cc
           authorize_test.cc shares_test.cc hand_back_test.cc prefetch_test.cc recovery/unreachable_test.cc security_test.cc
-          topic_list_warning_test.cc activity_test.cc set_moves_test.cc set_routing_test.cc
+          activity_test.cc set_moves_test.cc set_routing_test.cc
           succession/set_dissolution_test.cc succession/hand_over_order_test.cc succession/known_adds_test.cc
           succession/owed_work_test.cc succession/retirement_test.cc
           worker_role_test.cc workflow_test.cc recovery/lost_stores_test.cc
-          quick_jobs_test.cc lookup_test.cc protocol_level_test.cc progress_test.cc set_operations_test.cc
+          quick_jobs_test.cc lookup_test.cc progress_test.cc set_operations_test.cc
           recovery/forgotten_worker_test.cc recovery/slow_link_test.cc limited_places_test.cc
   ALONE settings_test.cc
   LIBRARIES headrace_core_peer)

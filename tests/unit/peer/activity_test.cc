@@ -58,14 +58,14 @@ TEST_CASE("the history reaches back an hour and is bounded") {
   MonoTime now{};
   for (std::uint64_t i = 0; i <= limits::kHistorySamples; ++i) {
     now = log.next_sample();
-    log.record(now, {.succeeded = i}, {});
+    log.record(now, {.events = {.published = i}}, {});
   }
   call::NodeHistory history;
-  REQUIRE(call::from_bytes(call::to_bytes(log.history(now, {.succeeded = 999})), history));
+  REQUIRE(call::from_bytes(call::to_bytes(log.history(now, {.events = {.published = 999}})), history));
   CHECK(history.samples.size() == limits::kHistorySamples + 1);
-  CHECK(history.samples.front().succeeded == 1);
+  CHECK(history.samples.front().events.published == 1);
   CHECK(history.samples.front().age > std::chrono::hours{1});
-  CHECK(history.samples.back().succeeded == 999);
+  CHECK(history.samples.back().events.published == 999);
 }
 
 TEST_CASE("a link counts only recent traffic, and nothing that was stored before the start") {
@@ -84,11 +84,10 @@ TEST_CASE("a link counts only recent traffic, and nothing that was stored before
   CHECK(log.recent_links(sent(4)).empty());  // The stream was removed and made again.
 }
 
-TEST_CASE("a node samples its jobs without being asked") {
+TEST_CASE("a node samples its counters without being asked") {
   PeerWorld w;
   auto& owner = w.add(1, true);
   w.meet();
-  owner.peer->ask(w.now, w.next_call(), call::AddJobs{.jobs = {new_job()}}, kNever);
   for (int second = 0; second < 25; ++second) w.advance(Millis{1'000});
   const auto call = w.next_call();
   owner.peer->ask(w.now, call, call::ReadHistory{}, kNever);
@@ -96,8 +95,7 @@ TEST_CASE("a node samples its jobs without being asked") {
   call::NodeHistory history;
   REQUIRE(call::from_bytes(std::get<Bytes>(owner.answers.at(call).value()), history));
   REQUIRE(history.samples.size() >= 4);
-  CHECK(history.samples.front().waiting == 0);
-  CHECK(history.samples.at(history.samples.size() - 2).waiting == 1);
+  CHECK(history.samples.front().age >= Millis{20'000});
 }
 
 TEST_CASE("an owner stores the counts of each queue, and writes nothing for them while idle") {

@@ -413,16 +413,16 @@ TEST_CASE("A forwarded identity with an unknown role is malformed") {
   CHECK_FALSE(decode(in, read));
 }
 
-TEST_CASE("Calls of the role node and of other users are forwarded as earlier releases expect") {
+TEST_CASE("A forwarded add has an identity only if the owner records its credential") {
   PeerWorld w;
-  w.configure = [](PeerConfig& config) { config.advertised_level = 3; };
   w.add(1, true);
   auto& front = w.add(2, false);
   w.meet();
-  const auto who = GENERATE(identity(Role::kNode), identity_of_other_user("bob", true));
+  const bool has_credential = GENERATE(true, false);
+  const auto who = has_credential ? identity(Role::kNode) : identity_of_other_user("bob", true);
   CHECK(TestClient(w, front, who).ask(add({"work"})));
-  CHECK(count_seen(w, call::AddJobs::kKind) == 1);
-  CHECK(count_seen(w, wire::Kind::kCallOnBehalf) == 0);
+  CHECK(count_seen(w, call::AddJobs::kKind) == (has_credential ? 0U : 1U));
+  CHECK(count_seen(w, wire::Kind::kCallOnBehalf) == (has_credential ? 1U : 0U));
 }
 
 TEST_CASE("An add that fills a message is forwarded together with the largest identity") {

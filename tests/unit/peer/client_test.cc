@@ -360,7 +360,7 @@ TEST_CASE("A large answer comes in pieces, and one beyond the limit is an error 
   CHECK(all.message.find("fewer") != std::string::npos);
 }
 
-TEST_CASE("A large result comes to a client that takes it; an older one is told that it cannot") {
+TEST_CASE("A large result comes to a client that takes it; one with a lower limit is told that it cannot") {
   PeerWorld w;
   auto& owner = w.add(1, true);
   auto& bare = w.add(2, false);

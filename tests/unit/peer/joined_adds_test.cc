@@ -34,13 +34,11 @@ std::string outcomes_of(const Result<Answer>& answer, std::size_t jobs) {
   return outcomes;
 }
 
-enum class AddPath : std::uint8_t { kDirect, kForwarded, kToReleasedOwner };
+enum class AddPath : std::uint8_t { kDirect, kForwarded };
 
 // A client of `entry`, whose jobs `owner` stores.
 struct JoiningWorld : PeerWorld {
   explicit JoiningWorld(AddPath way) {
-    if (way == AddPath::kToReleasedOwner)
-      configure = [](PeerConfig& config) { config.advertised_level = 2; };
     owner = &add(1, true);
     entry = way == AddPath::kDirect ? owner : &add(2, false);
     meet();
@@ -129,14 +127,12 @@ TEST_CASE("A joiner keeps apart the adds that cannot share an answer") {
 }
 
 TEST_CASE("Joined adds: a full queue refuses only its own jobs, and a late repeat too") {
-  const AddPath way = GENERATE(AddPath::kDirect, AddPath::kForwarded, AddPath::kToReleasedOwner);
+  const AddPath way = GENERATE(AddPath::kDirect, AddPath::kForwarded);
   JoiningWorld w(way);
   w.limit_queue(2);
   auto add = joined_of({"small", "a", "small", "small", "b"});
   CHECK(w.outcomes(1, add) == "+++F+");
-  CHECK(w.adds_forwarded() == (way == AddPath::kDirect      ? 0u
-                               : way == AddPath::kForwarded ? 1u
-                                                            : 5u));
+  CHECK(w.adds_forwarded() == (way == AddPath::kDirect ? 0u : 1u));
   CHECK_THAT(call::single_answer(w.answer_to(1).value(), 3).error().message,
              Catch::Contains("no room for 1 more job: its length is 2"));
   w.limit_queue(10);
@@ -181,7 +177,7 @@ TEST_CASE("Joined adds: the answer waits for the disk, also if the call is split
 }
 
 TEST_CASE("Joined adds: each job is stored once and in order through losses and a restart") {
-  JoiningWorld w(GENERATE(AddPath::kForwarded, AddPath::kToReleasedOwner));
+  JoiningWorld w(AddPath::kForwarded);
   Random random(3);
   w.loses = [&](BytesView message) {
     const auto kind = kind_of(message);
@@ -201,7 +197,7 @@ TEST_CASE("Joined adds: each job is stored once and in order through losses and 
 }
 
 TEST_CASE("Joined adds: a timeout names the job of each add") {
-  JoiningWorld w(GENERATE(AddPath::kForwarded, AddPath::kToReleasedOwner));
+  JoiningWorld w(AddPath::kForwarded);
   w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kAnswer; };
   w.entry->peer->ask(w.now, 1, joined_of({"a", "b"}), w.now.mono + Millis{500});
   w.advance(Millis{600});

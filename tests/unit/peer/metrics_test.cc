@@ -52,32 +52,4 @@ TEST_CASE("a call for metrics that was lost is repeated") {
   CHECK(metric_in(one.answers.at(call), "headrace_members_alive") == 2U);
 }
 
-TEST_CASE("a member that does not know the call for metrics causes an error, not a timeout") {
-  PeerWorld w;
-  auto& one = w.add(1, true);
-  auto& old = w.add(2, true);
-  w.meet();
-  // The test plays release 0.2, which ignores the call and greets without `has_metrics`.
-  std::optional<std::uint64_t> hello;
-  w.loses = [&](BytesView message) {
-    wire::Reader in(message);
-    in.array(UINT32_MAX);
-    const auto kind = static_cast<wire::Kind>(in.u64());
-    if (kind == call::Hello::kKind) hello = in.u64();
-    return kind == call::Hello::kKind || kind == call::ReadMetrics::kKind;
-  };
-  const auto call = ask_for_metrics(w, one, old.id());
-  w.settle();
-  REQUIRE(hello);
-  const Bytes greeting = call::to_bytes(Greeting{old.id(), 1, "node-2", "default", "", true, true});
-  Bytes reply;
-  encode(reply, wire::AnswerMessage{*hello, 0, {}, {greeting, 0}});
-  w.frame(one, PeerWorld::framed(w.head(old, one), {reply}));
-  REQUIRE(w.until([&] { return one.answers.contains(call); }));
-  const Result<Answer>& answer = one.answers.at(call);
-  REQUIRE_FALSE(answer);
-  CHECK(answer.error().code == Code::kUnreachable);
-  CHECK_THAT(answer.error().message, Catch::Contains("node node-2 runs release 0.1 or 0.2"));
-}
-
 }  // namespace headrace

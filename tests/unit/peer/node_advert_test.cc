@@ -33,19 +33,6 @@ TEST_CASE("An advert cut anywhere is refused") {
     REQUIRE_FALSE(decode_advert(BytesView(bytes).substr(0, size)));
 }
 
-TEST_CASE("Fields that a newer version appended are passed over") {
-  Bytes bytes;
-  wire::Writer out(bytes);
-  out.array(3).array(1).array(7).u64(7).text("a").u64(2).boolean(true).boolean(false).text("");
-  out.text("new").bin("r").map(0);
-  const auto back = decode_advert(bytes);
-  REQUIRE(back);
-  REQUIRE(back->consumers.size() == 1);
-  CHECK(back->consumers[0].parallel == 2);
-  CHECK(back->consumers[0].can_kill);
-  CHECK(back->registrations == "r");
-}
-
 TEST_CASE("An advert at its limit of consumers is read, one past it refused") {
   for (const std::size_t more : {0, 1}) {
     NodeAdvert advert;

@@ -16,9 +16,7 @@ namespace headrace {
 
 class QuietEvents final : public EventPort {
  public:
-  void set_member(const NodeId& node, Incarnation, ProtocolLevel level, BytesView) override {
-    levels[node] = level;
-  }
+  void set_member(const NodeId&, Incarnation, BytesView) override {}
   void remove_member(const NodeId&) override {}
   void forget_member(const NodeId& node) override { forgotten.push_back(node); }
   void held_up(Nanos, MonoTime) override {}
@@ -28,7 +26,6 @@ class QuietEvents final : public EventPort {
   }
   std::size_t received = 0;
   std::vector<NodeId> forgotten;
-  std::map<NodeId, ProtocolLevel> levels;
 };
 
 struct TestPeer {

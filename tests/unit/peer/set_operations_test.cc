@@ -181,12 +181,6 @@ TEST_CASE("Events are not forwarded from a working receiver, or to an unlike reg
   CHECK(code(w.host, audit_forward("node-3", "node-5")) == Code::kInvalid);
   CHECK(code(w.host, audit_forward("node-3", "node-3")) == Code::kInvalid);
   CHECK(code(w.host, audit_forward("node-3", "nobody")) == Code::kNotFound);
-
-  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 3; });
-  w.advance(Millis{3000});
-  auto at_older = audit_forward("node-3", "node-4");
-  at_older.at = w.other.id();
-  CHECK_THAT(w.call_at(w.host, at_older).error().message, Catch::Contains("runs release 0.3"));
 }
 
 TEST_CASE("The DEAD events of a host's stream move to the set once, and can be retried there") {

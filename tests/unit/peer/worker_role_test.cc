@@ -121,7 +121,6 @@ struct Farm : PeerWorld {
     NodeAdvert advert;
     advert.cores = 1;  // Without cores, an advert has none of the later fields.
     advert.credential = "farm";
-    advert.stated_level = kProtocolLevel;
     advert.credential_key = credential_key;
     const auto about = std::make_shared<wire::Description>();
     about->name = name;
@@ -616,12 +615,9 @@ TEST_CASE("A worker sees and changes only the schedules of programs within its t
   CHECK(declarer.node_name == "leaf-2");
 }
 
-TEST_CASE("A node of an earlier release gets a worker's calls with the role client") {
+TEST_CASE("A worker's call is forwarded with the worker's role and topics") {
   PeerWorld w;
-  const ProtocolLevel level = GENERATE(ProtocolLevel{3}, kProtocolLevel);
-  w.configure = [&](PeerConfig& config) { config.advertised_level = level; };
   w.add(1, true);
-  w.configure = {};
   auto& asked = w.add(2, false);
   w.meet();
   TestClient client(w, asked, credential());
@@ -635,10 +631,9 @@ TEST_CASE("A node of an earlier release gets a worker's calls with the role clie
   in.u64();
   CallOnBehalf message;
   REQUIRE(decode(in, message));
-  CHECK(message.identity.role == (level == 3 ? Role::kClient : Role::kWorker));
+  CHECK(message.identity.role == Role::kWorker);
   CHECK(message.identity.topics == std::vector<std::string>{"shop"});
-  CHECK_THAT(outcome_of(client.ask(call::ViewSchedules{.page = true})),
-             Contains(level == 3 ? "has no role worker" : "done"));
+  CHECK_THAT(outcome_of(client.ask(call::ViewSchedules{.page = true})), Contains("done"));
 }
 
 TEST_CASE("The large payloads of all leaves of one worker credential have one share") {

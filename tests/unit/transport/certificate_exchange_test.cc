@@ -103,7 +103,6 @@ TEST_CASE_METHOD(OpenCertificateServer,
   keys.revoke(revocation_of(3));
   const auto visitor = enter();
   REQUIRE(tcp_send(visitor, certificate_item(secured(3))));
-  // Release 0.3 takes any bytes after the verdict for an error.
   REQUIRE(decode_verdict(next_item(visitor)) == Verdict::kRevoked);
   certificate_server.serve(kOpening);
   CHECK_FALSE(is_ready(visitor, POLLIN, Millis{0}));

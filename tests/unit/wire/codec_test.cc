@@ -285,7 +285,7 @@ TEST_CASE("nesting is passed over to its limit and no deeper") {
   CHECK(refused(wide, kAsRaw));
 }
 
-TEST_CASE("fields that a newer version appended are skipped") {
+TEST_CASE("fields that are not read are skipped") {
   Bytes bytes;
   Writer(bytes).array(4).u64(1).text("known").map(1).text("new").array(2).nil().boolean(true).u64(
       9);
