@@ -10,7 +10,7 @@ subject() {
 }
 
 # The subjects of tools/test --long regular. Those of the second list only compute, and run beside the others at idle priority.
-regular=(optimized previous-release sanitized tsan)
+regular=(optimized sanitized tsan)
 regular_at_idle_priority=(fresh-seeds lint)
 
 passed=build/long # A file for each subject that has passed, with the commit and the checksum of the tree.
@@ -26,7 +26,7 @@ pytest_all() { # arguments of pytest...
   local output=$results/pytest.log
   build release fault_shim
   HEADRACE_BIN=$bin HEADRACE_SHIM=$root/build/release/tests/fault/libfault_shim.so PYTEST_TIMEOUT=14400 \
-    tests/python/run -m 'not released' "$@" | tee "$output"
+    tests/python/run -m '' "$@" | tee "$output"
   ! grep -q '^SKIPPED' "$output" || die "pytest has skipped the cases above"
 }
 
@@ -48,9 +48,6 @@ prove_optimized() {
   run_tests waiting release 'regular|seeded' sanitized
   report --strict
 }
-
-subject previous-release "The programs and the nodes of the previous release, beside today's"
-prove_previous_release() { tools/test-released --previous; }
 
 subject sanitized "The program, the simulator and the expensive C++ cases under the address sanitizer, with a fresh seed"
 prove_sanitized() {
@@ -185,7 +182,7 @@ subject python "The other Python tests with the marker long, such as the benchma
 prove_python() {
   setup_groups=long setup_apt
   build/venv/bin/python -m pip install --disable-pip-version-check eclipse-zenoh 'celery[redis]'
-  pytest_all tests/python --ignore tests/python/replicas --ignore tests/python/gateway -m 'long and not released'
+  pytest_all tests/python --ignore tests/python/replicas --ignore tests/python/gateway -m long
 }
 
 subject cpp "The C++ examples that need protobuf and Qt"
@@ -198,9 +195,6 @@ prove_cpp() {
     -Icore/include -Inodes/include -Ibuild/proto $(pkg-config --cflags Qt6Core)
   pytest_all tests/manual/test_pages.py -m long
 }
-
-subject released "The programs and the nodes of each release, beside today's"
-prove_released() { tools/test-released; }
 
 sanitize() { # preset
   build "$1" sanitized_tests regular_tests

@@ -15,7 +15,7 @@ import time
 import headrace
 import replica_ledger
 from harness import HERE, Programs
-from processes import PROGRAM, Process, reserved_endpoint, run
+from processes import Process, reserved_endpoint, run
 from replica_journal import Journal, Reader
 from shim_control import overwrite, shim_in
 from waiting import wait_for
@@ -46,7 +46,6 @@ class Host:
             *(f"{variable}={path}" for variable, path in self.files.items()),
         )
         self.options = []
-        self.program = PROGRAM
         self.daemon = self.id = None
 
     def note(self, fault):
@@ -57,9 +56,7 @@ class Host:
         seeds = [f"--join={host.endpoint}" for host in self.cluster.others(self)]
         options = [f"--cluster={self.cluster.name}", *seeds, *self.options]
         start = self.cluster.programs.daemon
-        self.daemon = start(
-            self.name, *options, listen=self.endpoint, prefix=self.prefix, program=self.program
-        )
+        self.daemon = start(self.name, *options, listen=self.endpoint, prefix=self.prefix)
         self.id = self.daemon.ready["id"]
 
     def kill(self):
@@ -247,14 +244,14 @@ class Cluster:
 
 
 class Load:
-    """The programs of replica_load.py. `released` is a Python package for the workers to use.
+    """The programs of replica_load.py.
 
     The test's own node also holds one acknowledged job in its handler from run() until verify(). So
     every fault hits unfinished work, however little the programs add at that moment.
     """
 
-    def __init__(self, cluster, released=None):
-        self.cluster, self.released = cluster, released
+    def __init__(self, cluster):
+        self.cluster = cluster
         self.programs = {}
         self.reader = Reader(cluster.journals, "[ps]*.jsonl")  # The producers and the subscriber.
         self.called = {}  # The times of calls that are not known to be complete.
@@ -269,7 +266,7 @@ class Load:
         node.consume("held", self.hold, parallel=2)  # A second run would begin at once.
         self.launch("subscribe", "subscriber", data=str(cluster.folder / "subscriber.data"))
         for name in ("worker-1", "worker-2"):
-            self.launch("work", name, package=self.released)
+            self.launch("work", name)
         self.launch("produce", "producer-node", owner=SET)
         self.launch("produce", "producer-client", node=cluster.endpoints)
         queue = node.queues["ordered"]
@@ -287,13 +284,12 @@ class Load:
 
         wait_for(known, PATIENCE, f"the set knows the durable registration {name}", interval=0.1)
 
-    def launch(self, role, name, package=None, **options):
+    def launch(self, role, name, **options):
         cluster = self.cluster
         if "node" not in options:
             options.update(cluster.options, name=name)
         script = [HERE / "replica_load.py", role, name, cluster.journals, json.dumps(options)]
-        prefix = ("env", f"PYTHONPATH={package}") if package else ()
-        program = Process([sys.executable, "-B", *script], prefix=prefix, name=name)
+        program = Process([sys.executable, "-B", *script], name=name)
         self.programs[name] = cluster.programs.keep(program)
 
     def hold(self, job):
@@ -429,15 +425,13 @@ def set_endpoint(node):
 
 
 @contextlib.contextmanager
-def under_load(folder, title, network=None, released=None, program=PROGRAM):
-    """Yields a Load, still paused, on a new Cluster whose hosts run `program`."""
+def under_load(folder, title, network=None):
+    """Yields a Load, still paused, on a new Cluster."""
     with (
         Programs(folder) as programs,
         contextlib.closing(Cluster(programs, title, network)) as cluster,
-        contextlib.closing(Load(cluster, released)) as load,
+        contextlib.closing(Load(cluster)) as load,
     ):
-        for host in cluster.hosts:
-            host.program = program
         cluster.start()
         load.start()
         yield load

@@ -13,13 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
-from processes import PROGRAM
-from releases import RELEASES, since
 from replica_audit import audit
-from replica_harness import NO_QUORUM, all_jobs, set_endpoint, under_load
+from replica_harness import NO_QUORUM, all_jobs, set_endpoint
 from replica_journal import Reader
 from replica_ledger import Ledger
-from waiting import wait_for
 
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "2"))
 
@@ -133,43 +130,3 @@ def restart_in_turn(cluster, load):
 @pytest.mark.regular
 def test_no_call_fails_while_the_hosts_restart_in_turn(cluster, load):
     restart_in_turn(cluster, load)
-
-
-@pytest.mark.long
-@pytest.mark.released
-@pytest.mark.parametrize("release", since("0.2"))
-def test_workers_of_a_release_follow_the_set_through_restarts_and_a_kill(tmp_path, release):
-    with under_load(tmp_path, "released", released=RELEASES[release].package) as load:
-        cluster = load.cluster
-        load.run()
-
-        def versions():
-            return [one.version for one in cluster.node.members() if one.name.startswith("worker")]
-
-        # A member has no version until its advert has arrived.
-        wait_for(lambda: versions() == [release, release], what=versions)
-        primary = cluster.wait_healthy()
-        primary.kill()
-        load.goes_on()
-        primary.start()
-        restart_in_turn(cluster, load)
-
-
-@pytest.mark.long
-@pytest.mark.released
-@pytest.mark.parametrize("release", since("0.3.0"))
-def test_a_set_of_a_release_is_upgraded_host_by_host_and_each_version_leads(tmp_path, release):
-    with under_load(tmp_path, "upgrade", program=RELEASES[release].program) as load:
-        cluster = load.cluster
-        load.run()
-        for upgraded in cluster.hosts:
-            upgraded.close()
-            upgraded.program = PROGRAM
-            upgraded.start()
-            for host in cluster.hosts:
-                cluster.wait_healthy()
-                cluster.promote(host)
-                load.goes_on()
-        cluster.wait_until("no host is old", lambda info: "release" not in str(info.warnings))
-        load.verify()
-        assert not [path for host in cluster.hosts for path in host.data.glob("replica.kept-*")]

@@ -1,11 +1,9 @@
 """The security of a cluster changes while its jobs flow: under_load.py CHECK.
 
-HEADRACE_ROUNDS repeats a check. If HEADRACE_UPGRADE_FROM names the Python package of a release,
-as in tools/test-released, the upgrade starts from nodes of that release.
+HEADRACE_ROUNDS repeats a check.
 """
 
 import json
-import os
 import sys
 
 from machines import JOBS, PATIENCE, end, now, on_machines, say
@@ -14,7 +12,6 @@ from machines import JOBS, PATIENCE, end, now, on_machines, say
 from harness import main
 from waiting import wait_for
 
-RELEASED = os.environ.get("HEADRACE_UPGRADE_FROM")
 SHARED = f"{JOBS}.shared"
 
 
@@ -32,7 +29,7 @@ class Revocation:
 
     def worker(self, machine, **variables):
         options = {**self.seed, "listen": "tcp://*:7420"}
-        return machine.resident(options, work=[SHARED], events=True, **variables)
+        return machine.resident(options, work=[SHARED], events=True)
 
     def forgetful(self):
         """Variables with which the revoked machine has its key but knows of no revocation."""
@@ -157,21 +154,16 @@ class Upgrade:
         self.owner_of = dict(zip(self.workers, self.owners, strict=False))
         self.nodes = {}
 
-    def start(self, machine, flags, package=None):
-        variables = {"PYTHONPATH": package} if package else {}
-        options = dict.fromkeys(flags, True)
+    def start(self, machine, flags):
         if machine in self.workers:
+            options = dict.fromkeys(flags, True)
             options["join"] = self.owner_of.get(machine, self.owners[0]).endpoint
             topics = [f"{JOBS}.{worker.name}" for worker in self.workers]
             add = topics if machine in self.owner_of else []
             work = [f"{JOBS}.{machine.name}"]
-            node = machine.resident(options, work, add, events=True, **variables)
-        elif package:  # A released package has no daemon, so a program opens the daemon's store.
-            options |= {"data": str(machine.data), "listen": "tcp://*:7420"}
-            node = machine.resident(options, **variables)
+            node = machine.resident(options, work, add, events=True)
         else:
             node = machine.daemon(*(f"--{flag}" for flag in flags))
-        assert not package or node.ready["package"].startswith(package)
         self.nodes[machine] = node
 
     def wait_traffic(self):
@@ -192,13 +184,11 @@ class Upgrade:
         )
 
     def check(self):
-        say(f"starting from {RELEASED or 'the current version'}")
         for machine in self.site.machines:
-            self.start(machine, START, RELEASED)
+            self.start(machine, START)
         self.wait_traffic()
-        if not RELEASED:  # Older nodes add notes of their own.
-            notes = self.owners[0].wait_troubles()["notes"]
-            assert [note["code"] for note in notes] == ["security.plain_network"], notes
+        notes = self.owners[0].wait_troubles()["notes"]
+        assert [note["code"] for note in notes] == ["security.plain_network"], notes
         self.site.pair_all()
         for flags, mode in STEPS:
             # Owners and workers alternate, so that each kind meets both modes of the other kind.

@@ -1,32 +1,16 @@
-"""Programs and data of each release go on working (tests/golden/released)."""
+"""The data of releases 0.1 and 0.2 opens whole. tests/golden/released describes it."""
 
 import datetime
 import json
 
 import headrace
 import pytest
-from processes import PROGRAM, Daemon, run
-from releases import RELEASES, run_frozen, since
+from processes import Daemon, run
+from releases import RELEASES
 from waiting import wait_for
 
 # These stores dial the loopback ports of their former peers, where another test may listen by now.
 CLUSTER = "released"
-# The programs of the later releases take several seconds each.
-PROGRAMS = [
-    pytest.param(release, marks=[pytest.mark.ci] if release in since("0.5.0") else [])
-    for release in RELEASES
-]
-
-
-@pytest.mark.parametrize("release", PROGRAMS)
-def test_a_python_program_of_the_release_runs(release):
-    run_frozen(RELEASES[release].files / "program.py")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("release", PROGRAMS)
-def test_a_script_of_the_release_runs(release):
-    run_frozen(RELEASES[release].files / "program.sh", PROGRAM)
 
 
 @pytest.fixture

@@ -1,5 +1,6 @@
 """Order, IDs and unique keys hold while jobs change their owner."""
 
+import collections
 import contextlib
 import threading
 import time
@@ -8,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
+from processes import Daemon
 from replica_sets import DEADLINE, cluster  # noqa: F401 - a fixture
 from waiting import wait_for
 
@@ -154,3 +156,40 @@ def test_a_small_set_is_not_created_beside_a_silent_store(cluster):  # noqa: F81
     finally:
         cluster["c"].process.resume()
     assert "node c is silent" in refused.stderr
+
+
+def test_adds_that_a_dissolved_set_refuses_go_to_its_successor(tmp_path):
+    """The set holds the last adds during its hand-over, and refuses them once it has retired."""
+    is_dissolved = threading.Event()
+
+    def keep_adding():
+        adds, count = collections.deque(), 0
+        with headrace.Node(join=anvil.endpoint, owner="main") as node:
+            while not is_dissolved.wait(0.001):
+                adds.append(node.jobs.submit("work", {"n": count}))
+                count += 1
+                if len(adds) > 200:
+                    adds.popleft().result(DEADLINE)
+            for add in adds:
+                add.result(DEADLINE)
+        return count
+
+    with (
+        Daemon("--name", "anvil", "--data", tmp_path) as anvil,
+        headrace.connect(anvil.endpoint, timeout=DEADLINE) as client,
+        ThreadPoolExecutor() as pool,
+    ):
+        client.replicas.create("main", ["anvil"])
+        adding = pool.submit(keep_adding)
+        try:
+            wait_for(lambda: client.jobs.count() >= 100, DEADLINE)
+            client.replicas.dissolve("main", "anvil", timeout=DEADLINE)
+        finally:
+            is_dissolved.set()
+        count = adding.result()
+
+        jobs = list(page := client.jobs.find(limit=1000))
+        while page.cursor:
+            jobs += (page := client.jobs.find(limit=1000, after=page.cursor))
+        assert sorted(job.params["n"] for job in jobs) == list(range(count))
+        assert {job.owner for job in jobs} == {anvil.ready["id"]}

@@ -70,6 +70,14 @@ def test_a_passphrase_may_have_decomposed_accents_and_a_space_at_its_end(protect
 
 
 @pytest.mark.ci
+def test_a_passphrase_that_was_set_in_an_unusual_spelling_opens_with_the_usual_one(tmp_path):
+    piped, first = ("--passphrase-file", "/dev/stdin"), "cafe\u0301 au lait \n"
+    run("keygen", "a", "--protect", *piped, input=first, **inside(tmp_path))
+    run("keygen", "b", *piped, input=first, **inside(tmp_path))
+    run("keygen", "c", *piped, input="caf\u00e9 au lait\n", **inside(tmp_path))
+
+
+@pytest.mark.ci
 def test_revoke_and_pair_read_a_passphrase_that_was_saved_on_windows(protected, tmp_path):
     file = secret_file(protected, f"\r\n{PASSPHRASE}\r\n \r\n", "utf-16")
     with Invitation(protected, "--name", "b", "--passphrase-file", file) as invitation:
