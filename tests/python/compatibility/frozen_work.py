@@ -5,7 +5,7 @@ import datetime
 
 import headrace
 from headrace import JobParts
-from processes import DEADLINE
+from processes import DEADLINE, run
 from waiting import wait_for
 
 CENTURY = 100 * 365 * 86400
@@ -180,3 +180,75 @@ def check_work_of_0_4(node, owner, **other_counts):
     wait_for(lambda: len(mails) >= 3 and len(logins) >= 3, DEADLINE)
     assert mails == [("b3", {}), ("b2", {}), ("b1", {"locale": "grün"})]
     assert logins == [0, 1, 2]
+
+
+LATER = datetime.datetime(2999, 1, 1, tzinfo=datetime.timezone.utc)
+COUNTS = dict(tagged=300, bundle=8, plank=6, account=2, saw=2, unserved=2, sand=1)
+
+
+def states(node, root):
+    """The number of jobs in each state, for the workflow whose root's ID repeats two digits."""
+    counts = node.jobs.handle(root * 16, timeout=DEADLINE).workflow_counts()
+    return {state: count for state, count in counts.items() if count}
+
+
+def wait_for_states(node, root, **wanted):
+    wait_for(lambda: states(node, root) == wanted, DEADLINE, lambda: states(node, root))
+
+
+def rows(folder, space):
+    return sum(line[0] == space for line in run("store", "dump", folder).stdout.splitlines())
+
+
+def check_tags(node):
+    assert [node.jobs.count(tag=tag) for tag in ("t0", "t2", "own299", "t3")] == [100, 100, 1, 0]
+    found = node.jobs.find(tag="workflow:" + "c1" * 16)
+    assert sorted(job.topic for job in found) == ["bundle", "plank", "plank"]
+
+
+def check_times(node):
+    assert {job.deadline for job in node.jobs.find(tag="workflow:" + "c1" * 16)} == {LATER}
+    for root in ("c2", "c3"):
+        wait_for_states(node, root, STOPPED=2)
+        (part,) = node.jobs.find(tag=f"workflow:{root * 16}", topic="plank")
+        assert "deadline" in part.error
+    (held,) = node.jobs.find(tag="workflow:" + "c8" * 16, topic="plank")
+    assert (held.state, held.not_before) == ("DELAYED", LATER)
+    assert node.queues["urgent"].info().options["target_wait"] == "90s"
+    job = node.schedules["zulu"].info().job
+    assert (job["deadline"], job["key_until"]) == (3600, "done")
+    node.schedules["zulu"].remove()
+
+
+def check_stops(node):
+    assert states(node, "c7") == {"ERROR": 2, "STOPPED": 1}
+    assert states(node, "c6") == {"DELAYED": 1, "QUEUED": 2}
+
+    def fail(job):
+        raise headrace.Cancel("the saw is still blunt")
+
+    node.consume("saw", fail)
+    wait_for_states(node, "c6", ERROR=2, STOPPED=1)
+    wait_for_states(node, "c9", STOPPED=2)
+
+
+def check_held_key(node):
+    node.consume("account", lambda job: job.id)
+    other = node.jobs.add("account", key="alan")
+    assert other.result(DEADLINE) == other.id
+    assert node.jobs.get("c5" * 16).state == "QUEUED"
+    node.consume("plank", lambda job: 1)
+    node.consume("bundle", lambda job: sum(part.result for part in job.parts()))
+    results = [node.jobs.handle(two * 16).result(DEADLINE) for two in ("c5", "c4", "c1")]
+    assert results == ["c5" * 16, 1, 2]
+
+
+def check_work_of_0_5(node, owner, **other_counts):
+    """Checks the work of fill_and_die() in 0.5.0/make_data.py."""
+    check_tags(node)
+    check_times(node)
+    check_work_of_0_4(node, owner, **COUNTS, **other_counts)
+    check_stops(node)
+    check_held_key(node)
+
+    assert list(node.jobs.handle("c0" * 16).result(DEADLINE).items()) == [("z", 1), ("a", 2)]

@@ -1,6 +1,5 @@
 """The data of release 0.5.0 opens whole. tests/golden/released/0.5.0/make_data.py describes it."""
 
-import datetime
 import json
 import os
 import sys
@@ -8,7 +7,16 @@ import sys
 import headrace
 import pytest
 from consoles import Server
-from frozen_work import HOSTS, check_work_of_0_4, connect, credential, open_node, open_replica_set
+from frozen_work import (
+    HOSTS,
+    check_work_of_0_5,
+    connect,
+    credential,
+    open_node,
+    open_replica_set,
+    rows,
+    wait_for_states,
+)
 from gateways import Gateway
 from processes import DEADLINE, Daemon, Process, Program, run
 from releases import RELEASES, run_frozen
@@ -16,8 +24,6 @@ from sandbox import needs_root
 from waiting import wait_for
 
 RELEASE = RELEASES["0.5.0"]
-LATER = datetime.datetime(2999, 1, 1, tzinfo=datetime.timezone.utc)
-COUNTS = dict(tagged=300, bundle=8, plank=6, account=2, saw=2, unserved=2, sand=1)
 
 
 @pytest.fixture
@@ -25,78 +31,10 @@ def data(tmp_path):
     return RELEASE.unpack(tmp_path)
 
 
-def states(node, root):
-    """The number of jobs in each state, for the workflow whose root's ID repeats two digits."""
-    counts = node.jobs.handle(root * 16, timeout=DEADLINE).workflow_counts()
-    return {state: count for state, count in counts.items() if count}
-
-
-def wait_for_states(node, root, **wanted):
-    wait_for(lambda: states(node, root) == wanted, DEADLINE, lambda: states(node, root))
-
-
-def rows(folder, space):
-    return sum(line[0] == space for line in run("store", "dump", folder).stdout.splitlines())
-
-
-def check_tags(node):
-    assert [node.jobs.count(tag=tag) for tag in ("t0", "t2", "own299", "t3")] == [100, 100, 1, 0]
-    found = node.jobs.find(tag="workflow:" + "c1" * 16)
-    assert sorted(job.topic for job in found) == ["bundle", "plank", "plank"]
-
-
-def check_times(node):
-    assert {job.deadline for job in node.jobs.find(tag="workflow:" + "c1" * 16)} == {LATER}
-    for root in ("c2", "c3"):
-        wait_for_states(node, root, STOPPED=2)
-        (part,) = node.jobs.find(tag=f"workflow:{root * 16}", topic="plank")
-        assert "deadline" in part.error
-    (held,) = node.jobs.find(tag="workflow:" + "c8" * 16, topic="plank")
-    assert (held.state, held.not_before) == ("DELAYED", LATER)
-    assert node.queues["urgent"].info().options["target_wait"] == "90s"
-    job = node.schedules["zulu"].info().job
-    assert (job["deadline"], job["key_until"]) == (3600, "done")
-    node.schedules["zulu"].remove()
-
-
-def check_stops(node):
-    assert states(node, "c7") == {"ERROR": 2, "STOPPED": 1}
-    assert states(node, "c6") == {"DELAYED": 1, "QUEUED": 2}
-
-    def fail(job):
-        raise headrace.Cancel("the saw is still blunt")
-
-    node.consume("saw", fail)
-    wait_for_states(node, "c6", ERROR=2, STOPPED=1)
-    wait_for_states(node, "c9", STOPPED=2)
-
-
-def check_held_key(node):
-    node.consume("account", lambda job: job.id)
-    other = node.jobs.add("account", key="alan")
-    assert other.result(DEADLINE) == other.id
-    assert node.jobs.get("c5" * 16).state == "QUEUED"
-    node.consume("plank", lambda job: 1)
-    node.consume("bundle", lambda job: sum(part.result for part in job.parts()))
-    results = [node.jobs.handle(two * 16).result(DEADLINE) for two in ("c5", "c4", "c1")]
-    assert results == ["c5" * 16, 1, 2]
-
-
-def check_all_work(node, owner, **other_counts):
-    """Checks the work of fill_and_die() in make_data.py."""
-    check_tags(node)
-    check_times(node)
-    check_work_of_0_4(node, owner, **COUNTS, **other_counts)
-    check_stops(node)
-    check_held_key(node)
-
-    assert list(node.jobs.handle("c0" * 16).result(DEADLINE).items()) == [("z", 1), ("a", 2)]
-
-
 def test_a_store_opens_whole(data):
     assert rows(data / "store", "G")  # Without its tag index, a store would scan the jobs.
     with open_node(data, "store") as node:
-        check_all_work(node, node.id, early=1)
+        check_work_of_0_5(node, node.id, early=1)
         node.jobs.add("early", id="c0" * 16)
         assert [job.state for job in node.jobs.find(topic="early")] == ["SUCCEEDED"]
 
@@ -106,7 +44,7 @@ def test_a_store_opens_whole(data):
 def test_a_replica_set_elects_a_primary_and_finishes_its_workflows(data, hosts, caplog):
     assert all(rows(data / host / "replica", "G") for host in hosts)
     with open_replica_set(data, hosts, caplog) as (anvil, main):
-        check_all_work(anvil, main.id)
+        check_work_of_0_5(anvil, main.id)
 
 
 @pytest.mark.ci
