@@ -11,6 +11,7 @@
 #include "core/call/durable_codec.h"
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
+#include "core/call/workflow/item.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -23,7 +24,7 @@ struct Transact {  // Commits all items or none.
   using Answer = Committed;
   bool repeat = false;         // The jobs may have been added before.
   Level level = Level::kDisk;  // kOs is allowed only without jobs.
-  Bytes items{};               // see event_row.h
+  Bytes items{};               // see event_row.h and workflow/item.h
   std::uint64_t follows = 0;   // as in AddJobs
   Bytes announced{};           // see NewDurables
   AddLabel label{};

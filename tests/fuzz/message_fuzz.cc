@@ -225,7 +225,7 @@ void schedules(BytesView bytes) {
 
 // The owner relies on these rules when it links the jobs of a workflow.
 void check_items(BytesView bytes) {
-  static_cast<void>(items_need_stored_stops(bytes));
+  static_cast<void>(has_workflow(bytes));
   const auto items = read_items(bytes, limits::kOutputJobs);
   if (!items) return;
   const std::vector<NewJob>& jobs = items->jobs;

@@ -3,7 +3,6 @@
 #include "core/call/move_report.h"
 #include "core/call/progress_report.h"
 #include "core/call/queue_metrics.h"
-#include "core/context/node_advert.h"
 #include "core/wire/call.h"
 #include "headrace/headers.h"
 #include "headrace/limits/fields.h"
@@ -69,29 +68,22 @@ TEST_CASE("Calls have the bytes of the specification") {
   CHECK(read.jobs[1].params == kParams);
   CHECK(read.jobs[1].payload == "large");
 
-  const auto get = check_call("call_get_job", call::GetJob{kJob, limits::kResultInRow});
-  CHECK((get.id == kJob && get.result_bytes == 1 << 20));  // of the first release
-  CHECK(check_call("call_get_job_results", call::GetJob{kJob}).result_bytes == limits::kResultBytes);
-  const auto find = check_call("call_find_jobs", call::FindJobs{{static_cast<JobState>(3), "a.b", 100}});
-  CHECK((find.filter.state == JobState::kActive && find.filter.topic == "a.b" && find.filter.limit == 100));
-  CHECK_FALSE(find.filter.newest);
-  CHECK(check_call("call_find_newest", call::FindJobs{{{}, "", 100, true}}).filter.newest);
-  const auto wait = check_call("call_wait_job", call::WaitJob{kJob, Millis{1000}, limits::kResultInRow});
-  CHECK((wait.id == kJob && wait.patience == Millis{1000} && wait.result_bytes == 1 << 20));
-  CHECK(check_call("call_wait_job_results", call::WaitJob{kJob, Millis{1000}}).result_bytes ==
-        limits::kResultBytes);
-  check_call("call_members", call::ListMembers{});
+  const auto get = check_call("call_get_job", call::GetJob{kJob, limits::kResultBytes, true});
+  CHECK((get.id == kJob && get.result_bytes == limits::kResultBytes && get.payload));
+  const auto wait = check_call("call_wait_job", call::WaitJob{kJob, Millis{1000}});
+  CHECK((wait.id == kJob && wait.patience == Millis{1000} && wait.result_bytes == limits::kResultBytes));
+  CHECK(check_call("call_members", call::ListMembers{kTwo}).node == kTwo);
   check_call("call_registrations", call::ListRegistrations{});
   check_call("call_hello", call::Hello{});
+  CHECK(check_call("call_hello_user", call::Hello{"a@b"}).user == "a@b");
   const auto headers = encode_headers({{"k", "v"}}).value();
   const auto publish = check_call("call_publish", call::Publish{"a.b", {}, "hi", Millis{1000}, headers,
                                                                call::Publish::Answers::kFirst, true});
   CHECK((publish.topic == "a.b" && publish.payload == "hi" && publish.patience == Millis{1000}));
   CHECK((publish.headers == headers && publish.answers == call::Publish::Answers::kFirst && publish.retain));
-  const auto subscribe = check_call("call_subscribe", call::Subscribe{8, {"a.b", true}});
-  CHECK((subscribe.subscription == 8 && subscribe.wanted == Wanted{"a.b", true}));
   const Wanted named{.topic = "a.b", .sink = true, .evaluator = "@e 80 "};
-  CHECK(check_call("call_subscribe_with_evaluator", call::Subscribe{8, named}).wanted == named);
+  const auto subscribe = check_call("call_subscribe", call::Subscribe{8, named});
+  CHECK((subscribe.subscription == 8 && subscribe.wanted == named));
   CHECK(check_call("call_unsubscribe", call::Unsubscribe{8}).subscription == 8);
   check_bytes("client_alive", Kind::kClientAlive, ClientAlive{});
   check_bytes("cancel_call", Kind::kCancelCall, CancelCall{5});
@@ -125,38 +117,34 @@ TEST_CASE("The call for metrics and its answer have the bytes of the specificati
   std::vector<Metric> read;
   REQUIRE(call::from_body(golden("metrics_body"), {}, read));
   CHECK(read == metrics);
-
-  const Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true};
-  CHECK(to_hex(call::to_body(greeting, {}).value()) == to_hex(golden("hello_with_metrics_body")));
-  Greeting released;
-  REQUIRE(call::from_body(golden("hello_body"), {}, released));
-  CHECK_FALSE(released.has_metrics);
 }
 
 TEST_CASE("A node's report and an owner's backlog have the bytes of the specification") {
-  CHECK(check_call("call_read_report", call::ReadReport{kTwo}).node == kTwo);
-  const call::NodeReport report{{{"a", 4, 3}}, {1000, 10, 100, true}, Micros{300}};
-  CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
-  const call::NodeReport with_move{.move = "x", .silent_seed = "e"};
-  CHECK(to_hex(call::to_bytes(with_move)) == to_hex(golden("report_with_move_body")));
   const call::ReadReport probe{kTwo, call::ReadReport::Probe::kAdd};
-  CHECK(check_call("call_read_report_with_probe", probe).probe == probe.probe);
-  const call::NodeReport with_progress{.progress = "p"};
-  CHECK(to_hex(call::to_bytes(with_progress)) == to_hex(golden("report_with_progress_body")));
+  const auto asked = check_call("call_read_report", probe);
+  CHECK((asked.node == kTwo && asked.probe == probe.probe));
+  const call::NodeReport report{.consumers = {{"a", 4, 3, true}},
+                                .disk = {1000, 10, 100, true, "d", 9, 100, 7},
+                                .last_backup = Micros{300},
+                                .move = "x",
+                                .silent_seed = "e",
+                                .progress = "p",
+                                .namesakes = {kOne},
+                                .unmet_stores = {kTwo},
+                                .served_stores = {{kTwo, "a", "e"}}};
+  CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
+  const auto job = JobId::from_raw(kTwo.raw());
   const call::ProgressReport progress{
-      {{call::WaitingWork::Cause::kEndedRuns, "a", Micros{300}, 2, 4, "d"}}, {7}, Micros{1000}, "r", kTwo};
+      .waits = {{call::WaitingWork::Cause::kFailing, "q", Micros{300}, 2, 4, "d", "a", job, "e", true}},
+      .idle_consumers = {7},
+      .last_sync = Micros{1000},
+      .refusal = "r",
+      .owner = kTwo,
+      .workflows = {{{"q", 2}}, {{job, "a", 5, 3, 1}}},
+      .tables = {{"t", 2, "e"}},
+      .syncs = {30, {3}},
+      .recent_sync_micros = 9};
   CHECK(to_hex(call::to_bytes(progress)) == to_hex(golden("progress_report_body")));
-  const call::WaitingWork topic{
-      call::WaitingWork::Cause::kFailing, "q", Micros{300}, 2, 0, "d", "a", JobId::from_raw(kTwo.raw()), "e", true};
-  CHECK(to_hex(call::to_bytes(topic)) == to_hex(golden("wait_of_a_topic_body")));
-  const call::ProgressReport waiting{.workflows = {{{"q", 2}}, {{JobId::from_raw(kTwo.raw()), "a", 5, 3, 1}}}};
-  CHECK(to_hex(call::to_bytes(waiting)) == to_hex(golden("progress_with_workflows_body")));
-  const call::NodeReport inodes{{{"a", 4, 3, true}}, {.inodes = 100, .free_inodes = 7}};
-  CHECK(to_hex(call::to_bytes(inodes)) == to_hex(golden("report_with_inodes_body")));
-  const call::NodeReport stores{.namesakes = {kTwo}, .unmet_stores = {kTwo}, .served_stores = {{kTwo, "a", "e"}}};
-  CHECK(to_hex(call::to_bytes(stores)) == to_hex(golden("report_with_stores_body")));
-  const call::ProgressReport syncs{.tables = {{"t", 2, "e"}}, .syncs = {30, {3}}, .recent_sync_micros = 9};
-  CHECK(to_hex(call::to_bytes(syncs)) == to_hex(golden("progress_with_syncs_body")));
   const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};
   CHECK(to_hex(call::to_bytes(move)) == to_hex(golden("move_report_body")));
   const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};
@@ -165,7 +153,7 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
 
 TEST_CASE("A node's history and activity have the bytes of the specification") {
   CHECK(check_call("call_read_history", call::ReadHistory{kTwo}).node == kTwo);
-  const call::NodeHistory history{{{Millis{300}, 1, 2, 3, 4, 5, {6, 7, 8}}}};
+  const call::NodeHistory history{{{Millis{300}, {6, 7, 8}}}};
   CHECK(to_hex(call::to_bytes(history)) == to_hex(golden("history_body")));
   CHECK(check_call("call_read_queue_history", call::ReadQueueHistory{kTwo, "q"}).queue == "q");
   const call::QueueHistory stored{30'000, {{Millis{10'000}, {{2, 1, {3, 4, 5, 6, 7}}}}}};
@@ -176,49 +164,25 @@ TEST_CASE("A node's history and activity have the bytes of the specification") {
   CHECK(to_hex(call::to_bytes(activity)) == to_hex(golden("activity_body")));
 }
 
-TEST_CASE("Users, hosts and releases have the bytes of the specification") {
-  CHECK(check_call("call_hello_user", call::Hello{"a@b"}).user == "a@b");
-  CHECK(check_call("call_members_of", call::ListMembers{kTwo}).node == kTwo);
-
-  Member one{kOne, "one", "alive", "c:1", 1000, {{"headrace.host", "h"}}, "d:2", 7, kTime};
-  one.version = "0.3.0";
-  one.has_store = one.draining = true;
-  CHECK(to_hex(call::to_body(std::vector{one}, {0, kTime}).value()) ==
-        to_hex(golden("host_members_body")));
-  std::vector<Member> read;
-  REQUIRE(call::from_body(golden("host_members_body"), {0, kTime}, read));
-  CHECK((read.at(0).host == "h" && read[0].version == "0.3.0"));
-  CHECK((read[0].has_store && read[0].draining));
-
-  NodeAdvert advert{{}, {}, 2};
-  advert.version = "0.3.0";
-  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_release_body")));
-  CHECK(decode_advert(golden("advert_release_body")).value().version == "0.3.0");
+TEST_CASE("A search has the bytes of the specification") {
+  const call::FindJobs find{{.state = JobState::kActive, .topic = "a.b", .limit = 100, .newest = true, .max_attempts = 3,
+                             .retried = false, .worker = "w", .credential = "jo", .tenant = "t"},
+                            {JobQuery::Detail::kBrief, kOne, 0, 9, {kTwo}, {"q"}, true, true}};
+  CHECK(to_hex(test::encoded(5, check_call("call_find_jobs", find))) == to_hex(golden("call_find_jobs")));
 }
 
-TEST_CASE("A search for failed jobs and its answer have the bytes of the specification") {
-  call::FindJobs find{{.limit = 100, .max_attempts = 3, .retried = false, .worker = "w"},
-                      {JobQuery::Detail::kBrief, kOne, 0, 9, {kTwo}, {"q"}, true}};
-  find = check_call("call_find_refined", find);
-  CHECK(to_hex(test::encoded(5, find)) == to_hex(golden("call_find_refined")));
-
+TEST_CASE("The answer to a search for failed jobs has the bytes of the specification") {
   FoundJobs found;
-  REQUIRE(call::from_body(golden("refined_jobs_body"), {}, found));
-  CHECK((found.end == 301 && found.count == 1 && !found.cut && found.refined));
+  REQUIRE(call::from_body(golden("failed_jobs_body"), {}, found));
+  CHECK((found.end == 301 && found.count == 1 && !found.cut));
   CHECK((found.jobs.at(0).state == JobState::kGivenUp && found.jobs[0].worker == "h/w"));
   CHECK(to_hex(call::to_body(Answer{found}, {0, kTime}).value()) ==
-        to_hex(golden("refined_jobs_body")));
+        to_hex(golden("failed_jobs_body")));
 }
 
-TEST_CASE("A search by credential and its answer have the bytes of the specification") {
-  call::FindJobs find{{.limit = 100, .max_attempts = 3, .credential = "jo", .tenant = "t"},
-                      {JobQuery::Detail::kBrief, kOne, 0, 9, {}, {}, false, true}};
-  find = check_call("call_find_by_credential", find);
-  CHECK(to_hex(test::encoded(5, find)) == to_hex(golden("call_find_by_credential")));
-
+TEST_CASE("The answer to a search by credential has the bytes of the specification") {
   FoundJobs found;
   REQUIRE(call::from_body(golden("credential_jobs_body"), {}, found));
-  CHECK((found.by_adder && !found.refined));
   CHECK((found.jobs.at(0).credential == "jo" && found.jobs[0].tenant == "t"));
   CHECK(to_hex(call::to_body(Answer{found}, {0, kTime}).value()) ==
         to_hex(golden("credential_jobs_body")));
@@ -289,19 +253,23 @@ TEST_CASE("Replies, their bodies and a client's events have the bytes of the spe
 
   const auto now = kTime;
   const auto body = [&](const Answer& answer) { return to_hex(call::to_body(answer, {0, now}).value()); };
-  CHECK(body(Greeting{kOne, 1000, "one", "default", "d:2", true}) == to_hex(golden("hello_body")));
+  const Greeting greeting{kOne, 1000, "one", "default", "d:2", true, "*", true, "secure", {1000},
+                          kTwo, false, "s", true, false, true, true, 7, {"r"}, false, true};
+  CHECK(body(greeting) == to_hex(golden("hello_body")));
   Greeting hello;
   REQUIRE(call::from_body(golden("hello_body"), {}, hello));
-  CHECK((hello.id == kOne && hello.incarnation == 1000 && hello.cluster == "default" && hello.has_store));
-  const Member one{kOne, "one", "alive", "c:1", 1000, {{"k", "v"}}, "d:2", 7, now - Millis{1500}, Micros{250},
-                   Micros{-1500}};
+  CHECK(body(hello) == to_hex(golden("hello_body")));
+  Member one{kOne, "one", "alive", "c:1", 1000, {{"headrace.host", "h"}}, "d:2", 7, now - Millis{1500}, Micros{250},
+             Micros{-1500}, "secure", "a"};
+  one.version = "1.2.3";
+  one.protocol_level = 7;
+  one.key = "k";
+  one.has_store = one.revoked = true;
   CHECK(body(std::vector{one}) == to_hex(golden("members_body")));
   std::vector<Member> members;
   REQUIRE(call::from_body(golden("members_body"), {0, now}, members));
-  CHECK((members.size() == 1 && members[0].state == "alive" && members[0].tags == one.tags));
-  CHECK((members[0].data_endpoint == "d:2" && members[0].advert_version == 7));
-  CHECK((members[0].since == one.since && members[0].round_trip == Micros{250}));
-  CHECK(members[0].clock_skew == Micros{-1500});
+  CHECK(body(members) == to_hex(golden("members_body")));
+  CHECK((members.at(0).host == "h" && members[0].since == one.since));
   const std::vector<RegistrationInfo> registered{{7, "a.b", true, {}, {}, 4, 3, 1, 2, 9}};
   CHECK(body(registered) == to_hex(golden("registrations_body")));
   std::vector<RegistrationInfo> read_registered;

@@ -2,7 +2,6 @@
 #include "core/call/job/info_codec.h"
 #include "core/wire/blob.h"
 #include "core/wire/window.h"
-#include "headrace/limits/fields.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
 
@@ -95,6 +94,9 @@ TEST_CASE("A dispatch has the bytes of the specification") {
   item.deliveries = 3;
   item.params = kParams;
   item.payload.inlined = "hi";
+  item.added = WallTime{Micros{5}};
+  item.priority = 9;
+  item.last_attempt = true;
   auto in = check_bytes("job_item", Kind::kJobItem, item);
   JobItem read;
   REQUIRE(decode(in, read));
@@ -110,26 +112,8 @@ TEST_CASE("A dispatch has the bytes of the specification") {
   CHECK(read.params == kParams);
   CHECK(read.payload.inlined == "hi");
   CHECK(read.payload.blob == 0);
-  CHECK(read.result_bytes == 1 << 20);  // of the first release
-  item.result_bytes = limits::kResultBytes;
-  in = check_bytes("job_item_results", Kind::kJobItem, item);
-  REQUIRE(decode(in, read));
-  CHECK(read.result_bytes == limits::kResultBytes);
-  CHECK_FALSE(read.priority);
-  item.added = WallTime{Micros{5}};
-  item.priority = 9;
-  in = check_bytes("job_item_priority", Kind::kJobItem, item);
-  REQUIRE(decode(in, read));
+  CHECK(read.added == item.added);
   CHECK(read.priority == 9);
-  CHECK(read.level == kUnknownLevel);
-  item.level = 4;
-  in = check_bytes("job_item_level", Kind::kJobItem, item);
-  REQUIRE(decode(in, read));
-  CHECK(read.level == 4);
-  CHECK_FALSE(read.last_attempt);
-  item.last_attempt = true;
-  in = check_bytes("job_item_last_attempt", Kind::kJobItem, item);
-  REQUIRE(decode(in, read));
   CHECK(read.last_attempt);
 }
 
@@ -179,13 +163,10 @@ TEST_CASE("Completions and their answers have the bytes of the specification") {
 }
 
 TEST_CASE("Hand-backs and claims have the bytes of the specification") {
-  auto in = check_bytes("job_hand_back", Kind::kJobHandBack, JobHandBack{{{300, kToken}}});
+  auto in = check_bytes("job_hand_back", Kind::kJobHandBack, JobHandBack{{{300, kToken}}, true});
   JobHandBack back;
   REQUIRE(decode(in, back));
   CHECK(back.jobs == std::vector<JobClaim>{{300, kToken}});
-  CHECK_FALSE(back.started);
-  in = check_bytes("job_hand_back_started", Kind::kJobHandBack, JobHandBack{{{300, kToken}}, true});
-  REQUIRE(decode(in, back));
   CHECK(back.started);
   in = check_bytes("job_claims", Kind::kJobClaims,
                    JobClaims{{{300, kToken}, {301, {kToken.life, 10}}}, 0, 4096});
@@ -218,17 +199,15 @@ TEST_CASE("What a reply says of jobs has the bytes of the specification") {
   info.errors = {"nope"};
   info.number = 300;
   CHECK(to_hex(call::encode_infos({info})) == to_hex(golden("jobs_body")));
-  for (const std::uint64_t number : {300, 0}) {
-    const auto read = test::infos_in(golden(number == 0 ? "unnumbered_jobs_body" : "jobs_body"));
-    REQUIRE(read);
-    REQUIRE(read->size() == 1);
-    CHECK(read->front().state == JobState::kSucceeded);
-    CHECK(read->front().consumer == kTwo);
-    CHECK(read->front().finished == info.finished);
-    CHECK(read->front().result == info.result);
-    CHECK(read->front().errors == info.errors);
-    CHECK(read->front().number == number);
-  }
+  const auto read = test::infos_in(golden("jobs_body"));
+  REQUIRE(read);
+  REQUIRE(read->size() == 1);
+  CHECK(read->front().state == JobState::kSucceeded);
+  CHECK(read->front().consumer == kTwo);
+  CHECK(read->front().finished == info.finished);
+  CHECK(read->front().result == info.result);
+  CHECK(read->front().errors == info.errors);
+  CHECK(read->front().number == 300);
 }
 
 }  // namespace headrace::wire

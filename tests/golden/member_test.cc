@@ -1,6 +1,7 @@
 // The bytes of frames, membership and beacons.
 #include "core/context/node_advert.h"
 #include "core/event/registration/registration_advert.h"
+#include "core/schedule/declared.h"
 #include "core/wire/beacon.h"
 #include "core/wire/call.h"
 #include "core/wire/frame.h"
@@ -19,7 +20,7 @@ Update alive() {
   update.numbers = {1000, 0};
   update.advert_version = 5;
   update.about = std::make_shared<Description>(
-      Description{"one", "c:1", "d:2", {{"k", "v"}}, true, false, 1, 1});
+      Description{"one", "c:1", "d:2", {{"k", "v"}}, true, false});
   return update;
 }
 
@@ -49,7 +50,7 @@ TEST_CASE("The messages of leaves have the bytes of the specification") {
       {"leaf_ping", LeafPing{7, 8, 9, 250, clock}},
       {"leaf_ack", LeafAck{7, 8, 5, true, 1000, clock, "no"}},
       {"leaf_hello", LeafHello{7, Bytes(32, 'k'), alive(), "a"}},
-      {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, 4, "a"}}, 6}},
+      {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, "a"}}, 6}},
       {"leaf_view_retired", LeafView{9, {}, 6, {alive().id}}},
       {"leave", Leave{{1000, 2}}}};
   for (const auto& [name, message] : vectors) {
@@ -148,6 +149,26 @@ TEST_CASE("An advert has the bytes of the specification") {
   Reader again(bytes);
   decode(again, read = {});
   CHECK((again.ok() && read == latest));
+}
+
+TEST_CASE("An advert with every field has the bytes of the specification") {
+  const auto own = std::make_shared<schedule::Declared::Own>();
+  own->declared[9] = 0;
+  own->declarations[9].hashes = {3, 4};
+  const schedule::Declared declared(kOne, own);
+  const auto names = declared.advert(), hashes = declared.advert_hashes();
+  const NodeAdvert advert{{{.number = 1, .topics = "a", .parallel = 2, .is_remote = true, .label = "l"}},
+                          "r", 2, true, false, {kTwo}, names, hashes, "\xa1\x62\x07", "a",
+                          trust::Mode::kSecureMigrating, "1.2.3",
+                          {false, kOne, true, kTwo, "s", {"h"}, {{kOne, "h"}}, true},
+                          trust::key_from(Bytes(32, 'k'))};
+  const Bytes& bytes = golden("full_advert_body");
+  CHECK(to_hex(encode_advert(advert)) == to_hex(bytes));
+  const auto read = decode_advert(bytes).value();
+  CHECK(to_hex(encode_advert(read)) == to_hex(bytes));
+  schedule::Declared elsewhere(kTwo, {});
+  elsewhere.set(kOne, read.declared, read.declared_hashes);
+  CHECK(elsewhere.by_whom(9) == kOne);
 }
 
 TEST_CASE("The beacon has the bytes of the specification") {

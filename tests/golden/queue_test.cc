@@ -34,9 +34,9 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
                                                      .will_be_killed = true,
                                                      .exceeded_limit = 1000});
   check_of_run(
-      "job_report_taking_grants",
+      "job_report_fenced",
       job::Report{
-          .number = 30, .token = {8, 9}, .sent = 77, .asks_start = true, .takes_grants = true});
+          .number = 30, .token = {8, 9}, .sent = 77, .asks_start = true, .is_fenced = true});
   check_of_run("job_order_wait",
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
   check_of_run("job_order_stalled",
@@ -79,9 +79,8 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
   CHECK(to_hex(call::to_bytes(Headway{"w", kOne, 0, Headway::Move::kUndone})) ==
         to_hex(golden("headway_body")));
   same("call_find_adds", call::FindAdds{kOne, {{kJob, "a k", false}}});
-  CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{{true, 7, kJob}}})) ==
+  CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{{true, 7, kJob}}, true})) ==
         to_hex(golden("found_adds_body")));
-  CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{}, true})) == "9290c3");
   same("call_keep_ids", call::KeepIds{kOne, {{kJob, 7}}});
   same("call_find_ids", call::FindIds{kOne, {kJob}, true});
   CHECK(to_hex(call::to_bytes(call::FindIds::Found{{0, 2}})) == to_hex(golden("found_ids_body")));

@@ -1,6 +1,5 @@
 // The bytes of replica sets: their messages, entries, local rows and calls.
 #include "core/call/calls.h"
-#include "core/context/node_advert.h"
 #include "core/replica/entry.h"
 #include "core/replica/local_rows.h"
 #include "core/replica/messages.h"
@@ -51,9 +50,6 @@ TEST_CASE("The messages and entries of replicas have the bytes of the specificat
   rows.erase("e");
   const Config config{kOne,  "s", 1, Phase::kDissolving, kTwo, {{kTwo, "h", kReplicaA, true}},
                       {kOne}};
-  check_replica_message("replica_heartbeat", Heartbeat{"s", Nanos{9}, 6, 2, 5, 4});
-  check_replica_message("replica_heartbeat_reply",
-                        HeartbeatReply{kReplicaA, Nanos{9}, false, true, 5, {7, 4, 3}, "t"});
   check_replica_message("replica_append", Append{8, 6, 2, 5, 0, false, {Entry(2, rows).sealed()}});
   check_replica_message("replica_append_reply", AppendReply{8, false, 6, 5, 3});
   check_replica_message("replica_vote_request", VoteRequest{VoteRequest::Why::kTransfer, 6, 1});
@@ -70,9 +66,8 @@ TEST_CASE("What replicas measure has the bytes of the specification") {
   using namespace replica;
   const Position position{5, 1, 7, 2, 8};
   const ClockReading clock{10, true};
-  check_replica_message("replica_heartbeat_with_position",
-                        Heartbeat{"s", Nanos{9}, 6, 2, 5, 4, position});
-  check_replica_message("replica_heartbeat_reply_with_condition",
+  check_replica_message("replica_heartbeat", Heartbeat{"s", Nanos{9}, 6, 2, 5, 4, position});
+  check_replica_message("replica_heartbeat_reply",
                         HeartbeatReply{kReplicaA,
                                        Nanos{9},
                                        false,
@@ -85,13 +80,9 @@ TEST_CASE("What replicas measure has the bytes of the specification") {
   check_replica_message("replica_probe_reply", ProbeReply{Nanos{9}, clock});
   check_replica_body("replica_config_with_terms_body",
                      Config{.set = kOne, .name = "s", .generation = 1, .terms = {{2, 6, 8}}});
-  check_replica_body(
-      "replica_measured_host_body",
-      call::ReplicaView::Host{
-          kTwo, "h", true, true, false, false, 7, 8, "", 9, 10, {kOne}, false, true});
 }
 
-TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of the specification") {
+TEST_CASE("The calls of replica sets have the bytes of the specification") {
   using call::ChangeReplicas;
   using call::ReplicaView;
   check_replica_call("call_view_replica", call::ViewReplica{kOne});
@@ -109,38 +100,9 @@ TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of th
                                  kTwo,
                                  false,
                                  true,
-                                 {{kTwo, "h", true, false, true, false, 7, 8, "t"}}});
-  check_replica_body("hello_with_owner_body", Greeting{kOne,
-                                                       1000,
-                                                       "one",
-                                                       "default",
-                                                       "d:2",
-                                                       true,
-                                                       true,
-                                                       true,
-                                                       true,
-                                                       "*",
-                                                       true,
-                                                       "secure",
-                                                       {1000},
-                                                       kTwo});
-
-  NodeAdvert advert{{}, {}, 2};
-  advert.role = {false, kOne, true, kTwo, "s", {"h"}};
-  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_role_body")));
-  CHECK(decode_advert(golden("advert_role_body")).value().role == advert.role);
-  advert.role.all_hosts = {{kOne, "h"}};
-  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_hosts_body")));
-  CHECK(decode_advert(golden("advert_hosts_body")).value().role == advert.role);
-  advert.role = {.is_written_off = true};
-  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_written_off_body")));
-  CHECK(decode_advert(golden("advert_written_off_body")).value().role == advert.role);
-
-  Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true, true, "*"};
-  greeting.stated_level = 4;
-  greeting.owner_name = "s";
-  greeting.owner_is_set = greeting.set_is_gone = greeting.hands_over = true;
-  check_replica_body("hello_with_set_body", greeting);
+                                 {{kTwo, "h", true, false, true, false, 7, 8, "t", 9, 10, {kOne}, false, true}},
+                                 5,
+                                 "p"});
 }
 
 }  // namespace headrace::wire

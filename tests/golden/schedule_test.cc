@@ -1,6 +1,4 @@
 // The bytes of what is said and stored of schedules.
-#include "core/context/node_advert.h"
-#include "core/schedule/declared.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/firing.h"
 #include "core/schedule/record.h"
@@ -32,13 +30,12 @@ TEST_CASE("Schedules have the bytes of the specification") {
   change.how = call::ChangeSchedule::How::kMove;
   change.to = kOne;
   same("call_move_schedule", test::encoded(5, change));
-  same("call_view_schedules", test::encoded(5, call::ViewSchedules{"s", true}));
   same("schedule_body", call::to_bytes(schedule::Record{
                             what, by, kTwo, "t", 8, micros(7), true, {{by, micros(9), true}}}));
   same("schedule_of_tenant_body",
        call::to_bytes(
            schedule::Record{what, by, kTwo, "t", 8, micros(7), true, {}, {}, false, "c", "d"}));
-  same("call_view_outdated", test::encoded(5, call::ViewSchedules{"s", true, true}));
+  same("call_view_schedules", test::encoded(5, call::ViewSchedules{"s", true, true}));
   same("schedule_restarted_body",
        call::to_bytes(schedule::Record{what, by, kTwo, "t", 8, micros(7), false, {}, micros(9)}));
   const schedule::Mark mark{"s",
@@ -52,31 +49,6 @@ TEST_CASE("Schedules have the bytes of the specification") {
                             micros(6)};
   same("marks_ask", schedule::to_message(schedule::AskMarks{2, 3}));
   same("marks_tell", schedule::to_message(schedule::TellMarks{2, {mark}, 3, 4, true, 9}));
-}
-
-TEST_CASE("What a node declares stands in its advert as the specification has it") {
-  const auto own = std::make_shared<schedule::Declared::Own>();
-  own->declared[9] = 0;
-  const auto declared = schedule::Declared(kOne, own).advert();
-  const auto advert = golden("advert_declared_body");
-  CHECK(to_hex(encode_advert({{}, {}, 2, false, false, {}, declared})) == to_hex(advert));
-  schedule::Declared elsewhere(kTwo, {});
-  elsewhere.set(kOne, decode_advert(advert).value().declared);
-  CHECK(elsewhere.by_whom(9) == kOne);
-}
-
-TEST_CASE("An advert has the hashes of each declared definition and handler") {
-  const auto own = std::make_shared<schedule::Declared::Own>();
-  own->declared[9] = 0;
-  own->declarations[9].hashes = {3, 4};
-  const schedule::Declared declared(kOne, own);
-  const auto names = declared.advert(), hashes = declared.advert_hashes();
-  const auto advert = golden("advert_declared_hashes_body");
-  NodeAdvert written{.consumers = {}, .registrations = {}, .cores = 2};
-  written.declared = names;
-  written.declared_hashes = hashes;
-  CHECK(to_hex(encode_advert(written)) == to_hex(advert));
-  CHECK(decode_advert(advert).value().declared_hashes == hashes);
 }
 
 TEST_CASE("The job of a time has the id of the specification") {

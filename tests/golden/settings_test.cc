@@ -15,7 +15,8 @@ TEST_CASE("Messages about shared records have the bytes of the specification") {
   };
   const SettingEntry entry{"b", {2, kTwo, 257}};
   const std::vector<SettingRecord> records{{"b", 2, kTwo, answer}};
-  same("setting_digest", Kind::kSettingDigest, SettingDigest{0x0123456789abcdef, 7, 256, 1});
+  same("setting_digest", Kind::kSettingDigest, SettingDigest{0x0123456789abcdef, 7, 256, 1, true});
+  same("setting_digest_written_off", Kind::kSettingDigest, SettingDigest{0, 0, 0, kLastTurn, false, true});
   same("setting_range", Kind::kSettingRange,
        SettingRange{3, 7, "a", "c", {"s", 1, kOne, yes}, {entry}});
   same("setting_records", Kind::kSettingRecords, SettingRecords{3, {}, records});

@@ -1,23 +1,11 @@
-// The bytes by which nodes tell each other whether their shared records are up to date.
+// The bytes of the messages that accompany calls, and of the report of a replaced store.
 #include "core/call/large_add.h"
-#include "core/context/node_advert.h"
 #include "core/engine/replaced_stores.h"
 #include "core/router/caller_identity.h"
 #include "core/wire/call.h"
-#include "core/wire/settings.h"
 #include "tests/golden/golden.h"
 
 namespace headrace::wire {
-
-TEST_CASE("The later fields of a digest have the bytes of the specification") {
-  const auto [name, digest] = GENERATE(table<std::string, SettingDigest>(
-      {{"setting_digest_up_to_date", SettingDigest{9, 7, 8, 1, true}},
-       {"setting_digest_written_off", SettingDigest{0, 0, 0, kLastTurn, false, true}}}));
-  auto in = check_bytes(name, Kind::kSettingDigest, digest);
-  SettingDigest read;
-  REQUIRE(decode(in, read));
-  CHECK(read == digest);
-}
 
 TEST_CASE("The cause of a call's wait has the bytes of the specification") {
   auto in = check_bytes("wait_cause", Kind::kWaitCause, WaitCause{5, "no"});
@@ -72,14 +60,6 @@ TEST_CASE("A call on behalf of a client has the bytes of the specification") {
   REQUIRE(decode(in, read));
   CHECK(read.identity == message.identity);
   CHECK(read.call == message.call);
-}
-
-TEST_CASE("An advert names durable registrations as the specification has it") {
-  NodeAdvert advert{{}, {}, 2};
-  advert.durables = "\xa1\x62\x07";
-  const auto bytes = golden("advert_durables_body");
-  CHECK(to_hex(encode_advert(advert)) == to_hex(bytes));
-  CHECK(decode_advert(bytes).value().durables == advert.durables);
 }
 
 }  // namespace headrace::wire

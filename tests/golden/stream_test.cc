@@ -47,11 +47,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   const Added refused{.ids = {JobId{}}, .refused = {{0, {Code::kFull, "x"}}}};
   CHECK(to_hex(call::to_bytes(refused)) == to_hex(golden("added_refused_body")));
   same("call_declare", call::Declare{"b"});
-  same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});
+  same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9, kOne});
   same("call_change_outbox",
-       call::ChangeOutbox{false, call::ChangeOutbox::How::kRetry, "b", kEvent});
-  same("call_view_outbox_at", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9, kOne});
-  same("call_change_outbox_at",
        call::ChangeOutbox{false, call::ChangeOutbox::How::kDiscard, "b", {}, kOne, 7});
   same("call_forward_outbox",
        call::ChangeOutbox{false, call::ChangeOutbox::How::kForward, "b", {}, kOne, 0, "c"});

@@ -72,8 +72,6 @@ TEST_CASE("A workflow that can stop itself has the bytes of the specification") 
   Bytes item;
   CHECK(append_workflow(item, root, WorkflowOrigin::kAdded) == 2U);
   CHECK(to_hex(item) == to_hex(golden("stopping_workflow_item_body")));
-  CHECK(!items_need_stored_stops(golden("workflow_item_body")));
-  CHECK(items_need_stored_stops(Bytes(golden("workflow_item_body")) + item));
   std::vector<NewJob> jobs;
   REQUIRE(read_workflow(item, jobs));
   CHECK((jobs[0].step->stops_on_failure && jobs[0].step->wait->mode == PartsMode::kFail));
@@ -128,7 +126,7 @@ TEST_CASE("The calls and records of whole workflows have the bytes of the specif
                                                      .next_run = 9,
                                                      .was_stopped = true,
                                                      .refused_roots = {kJob}});
-  check_both_ways("confirmed_stops_body", call::ConfirmStops::Reply{{kOne}, {}, true, "no"});
+  check_both_ways("confirmed_stops_body", call::ConfirmStops::Reply{{kOne}, {}, "no"});
   check_both_ways("workflow_counts_body", call::CountWorkflow::Reply{{0, 2}, {kOne}, {"a"}});
   check_both_ways(
       "whole_link_body",
