@@ -19,8 +19,7 @@ void Backup::on_heartbeat(const NodeId& from, const Head& head, const Heartbeat&
 }
 
 bool Backup::has_diverged_from(const Heartbeat& heartbeat) const {
-  return !self_.is_blank() && heartbeat.position &&
-         has_diverged(self_.log, *heartbeat.position, false);
+  return !self_.is_blank() && has_diverged(self_.log, heartbeat.position, false);
 }
 
 void Backup::answer(const NodeId& from, const Head& head, const Heartbeat& heartbeat) {

@@ -34,11 +34,10 @@ bool CopySender::on_progress(const CopyProgress& progress) {
   return true;
 }
 
-void CopySender::pump(bool answers_probes) {
+void CopySender::pump() {
   // Probes share the lane of the pieces, so an answered probe shows that no piece is in transit.
   const auto probed = self_.probed_at.find(to_.host);
-  const bool in_transit =
-      answers_probes && probed != self_.probed_at.end() && probed->second <= sent_at_;
+  const bool in_transit = probed != self_.probed_at.end() && probed->second <= sent_at_;
   if (self_.turn.mono >= repeat_at_ && !in_transit) {
     sent_ = progress_.received;
     repeat_at_ = self_.turn.mono + kRepeatPiecesAfter;

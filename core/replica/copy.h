@@ -22,7 +22,7 @@ class CopySender final {
   // Returns whether the receiver has made progress.
   bool on_progress(const CopyProgress& progress);
   // Reads and sends as much as the window allows.
-  void pump(bool answers_probes);
+  void pump();
 
   // The copy needs the entries after this one.
   Index needs() const { return replayed_; }

@@ -37,9 +37,9 @@ void FollowerProgress::on_reply(const Head& head, const HeartbeatReply& reply) {
   if (sent < confirmed_at_ || stranger_ || diverged_) return;
   confirmed_at_ = sent;
   condition_ = reply.condition;
-  if (condition_) self_.clocks.record(self_.turn, member_.host, sent, condition_->clock);
+  self_.clocks.record(self_.turn, member_.host, sent, condition_.clock);
   room_ = reply.room;
-  const bool damaged = dismissed_ || (condition_ && condition_->damaged);
+  const bool damaged = dismissed_ || condition_.damaged;
   damaged_since_ = damaged ? std::min(damaged_since_, self_.turn.mono) : kNever;
   needs_copy_ = needs_copy_ || reply.blank;
   if (!copy_) return;
@@ -160,7 +160,7 @@ void FollowerProgress::pump_copy() {
     self_.note(LogCode::info("replica.copy_started"), "sending a copy to node " + member_.name);
     copy_ = std::make_unique<CopySender>(self_, member_, ++self_.serial);
   }
-  if (copy_) copy_->pump(sends_probes());
+  if (copy_) copy_->pump();
 }
 
 bool FollowerProgress::has_caught_up() const {
@@ -184,8 +184,8 @@ call::ReplicaView::Host FollowerProgress::describe() const {
           .lag_bytes = self_.log.bytes_after(match_),
           .other_set = other_set_,
           .lag_millis = whole_millis(lag_.at(self_.turn.mono)),
-          .disk_wait_millis = condition_ ? condition_->disk_wait_millis : 0,
-          .unreached = condition_ ? condition_->unreached : std::vector<NodeId>(),
+          .disk_wait_millis = condition_.disk_wait_millis,
+          .unreached = condition_.unreached,
           .damaged = is_damaged()};
 }
 

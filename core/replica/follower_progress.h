@@ -40,7 +40,6 @@ class FollowerProgress final {
   // The member keeps up, and neither needs a copy nor is about to give up its replica.
   bool works() const { return keeps_up() && !needs_copy_ && !dismissed_; }
   bool has_diverged() const { return diverged_; }
-  bool sends_probes() const { return condition_.has_value(); }
   MonoTime stalled_since() const { return lag_.stalled_since(); }
   // Since when the member has reported damage, or kNever.
   MonoTime damaged_since() const { return damaged_since_; }
@@ -69,7 +68,7 @@ class FollowerProgress final {
   bool room_ = true;
   std::optional<Stranger> stranger_;
   std::string other_set_;
-  std::optional<Condition> condition_;  // From the last answer.
+  Condition condition_;  // From the last answer.
   bool diverged_ = false;
   Lag lag_;
   MonoTime damaged_since_ = kNever;

@@ -62,7 +62,7 @@ struct Config {
   NodeId heir{};  // The successor node, for Phase::kDissolving.
   std::vector<Member> members{};
   std::vector<NodeId> former{};  // Hosts that a recovery has left behind. They must stop.
-  // The latest terms of the log, in ascending order. Release 0.3 adds none, and drops the list.
+  // The latest terms of the log, in ascending order. Empty in a row of release 0.3.
   std::vector<TermStart> terms{};
 
   bool operator==(const Config&) const = default;

@@ -1,6 +1,6 @@
 // The messages between the replicas of a set. All have the wire kind kReplica, followed by the
-// position of their type in `Body`, the Head and their own fields. docs/internals/protocol.md
-// lists the fields. Any message may be lost, late or repeated.
+// position of their type in `Body`, the Head and their own fields. Any message may be lost, late
+// or repeated.
 #pragma once
 
 #include <optional>
@@ -31,13 +31,12 @@ struct Heartbeat {
   Index match = 0;      // What the receiver has acknowledged.
   Term match_term = 0;  // 0 if the primary no longer knows.
   Index committed = 0;
-  Index trim = 0;                      // No replica is to keep the entries up to here.
-  std::optional<Position> position{};  // Release 0.3 sends none.
+  Index trim = 0;  // No replica is to keep the entries up to here.
+  Position position{};
 
   void fields(auto& f) {
     f.text(name, limits::kNameBytes).span(sent).number(match, kHighestNumber);
-    f.number(match_term, kHighestNumber).number(committed).number(trim);
-    f.later_if(position.has_value(), [&] { f.maybe(position); });
+    f.number(match_term, kHighestNumber).number(committed).number(trim).one(position);
   }
 };
 
@@ -59,7 +58,7 @@ struct Condition {
 
   void fields(auto& f) {
     f.one(position).flag(diverged).one(clock).number(disk_wait_millis, UINT32_MAX);
-    f.ids(unreached, limits::kReplicaHosts).later(damaged, false);
+    f.ids(unreached, limits::kReplicaHosts).flag(damaged);
   }
 };
 
@@ -72,12 +71,11 @@ struct HeartbeatReply {
   Index applied = 0;
   CopyProgress copy{};
   std::string other_set{};  // If not empty, the host refuses, because it hosts this set.
-  std::optional<Condition> condition{};  // Release 0.3 sends none.
+  Condition condition{};
 
   void fields(auto& f) {
     f.id(addressed).span(sent).flag(blank).flag(room).number(applied).one(copy);
-    f.text(other_set, limits::kNameBytes);
-    f.later_if(condition.has_value(), [&] { f.maybe(condition); });
+    f.text(other_set, limits::kNameBytes).one(condition);
   }
 };
 

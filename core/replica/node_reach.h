@@ -11,7 +11,7 @@ namespace headrace::replica {
 class NodeReach final {
  public:
   // Call it in each turn for each backup. `is_expected`: the node is open, and the backup is a
-  // voter that is in touch and sends probes.
+  // voter that is in touch.
   void expect(MonoTime now, const NodeId& host, bool is_expected) {
     if (is_expected) {
       heard_at_.try_emplace(host, Lanes{now, now});

@@ -56,9 +56,9 @@ void Primary::on_reply(const NodeId& from, const Head& head, const Body& reply) 
 
 bool Primary::finds_divergence(const Head& head, const Body& reply) const {
   const auto* beat = std::get_if<HeartbeatReply>(&reply);
-  if (beat == nullptr || beat->blank || !beat->condition) return false;
-  return beat->condition->diverged ||
-         has_diverged(self_.log, beat->condition->position, head.term <= term_);
+  if (beat == nullptr || beat->blank) return false;
+  return beat->condition.diverged ||
+         has_diverged(self_.log, beat->condition.position, head.term <= term_);
 }
 
 void Primary::on_vote_request(const NodeId& from, const Head& head) {
@@ -80,8 +80,7 @@ void Primary::end_turn() {
   for (auto& [host, follower] : followers_) {
     follower.pump();
     // A learner may not know the set's node yet.
-    const bool probes =
-        follower.sends_probes() && self_.config().is_voter(host, follower.replica());
+    const bool probes = self_.config().is_voter(host, follower.replica());
     node_reach_.expect(now, host, self_.node_is_open && follower.in_touch() && probes);
   }
   if (had_wrong_clock_) static_cast<void>(transfer({}));
@@ -391,10 +390,6 @@ call::ReplicaView::Host Primary::describe(const Member& member) const {
   auto host = follower != nullptr ? follower->describe() : self_.describe();
   host.misses_node =
       node_reach_.misses(self_.turn.mono, member.host, limits::kReplicaNodeUnreached);
-  // A host of release 0.3 answers no probes.
-  std::erase_if(host.unreached, [this](const NodeId& other) {
-    return follower_of(other) != nullptr && !follower_of(other)->sends_probes();
-  });
   return host;
 }
 

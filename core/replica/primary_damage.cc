@@ -40,12 +40,7 @@ bool Primary::wants_verification() const {
   });
 }
 
-// A primary of release 0.3 starts no rebuild, so it takes over only if the vote is needed.
-bool Primary::may_keep_vote() const {
-  const FollowerProgress* successor = follower_of(intact_successor());
-  return successor != nullptr && (successor->sends_probes() ||
-                                  !quorum_works(self_.config(), {.without = self_.options.host}));
-}
+bool Primary::may_keep_vote() const { return !intact_successor().is_zero(); }
 
 // A host with a full disk would transfer the leadership back.
 NodeId Primary::intact_successor() const {

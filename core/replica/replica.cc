@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/random_id.h"
-#include "core/wire/released_errors.h"
+#include "core/replica/survival.h"
 
 namespace headrace::replica {
 namespace {
@@ -20,7 +20,7 @@ Result<void> Replica::open(const Now& now, const Snapshot& store) {
   const Options& options = self_.options;
   if (ballot->host != options.host) return fail(Code::kStore, "it belongs to another node");
   if (!ballot->place.empty() && !options.place.empty() && ballot->place != options.place)
-    return fail(Code::kStore, std::string(wire::kCopiedReplica) + ", so it may be out of date");
+    return fail(Code::kStore, std::string(kCopiedReplica) + ", so it may be out of date");
   if (auto opened = self_.log.open(store); !opened) return opened;
   if (ballot->term < self_.log.last_term()) return fail(Code::kStore, "its term has gone back");
   self_.ballot = std::move(*ballot);

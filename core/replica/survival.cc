@@ -77,21 +77,13 @@ bool has_found_damage(const ReplicaView& view) {
   return std::ranges::any_of(view.hosts, &ReplicaView::Host::damaged);
 }
 
-Result<const ReplicaView*> most_recent_log(const std::vector<const ReplicaView*>& survivors) {
+const ReplicaView* most_recent_log(const std::vector<const ReplicaView*>& survivors) {
   const auto rank = [](const ReplicaView& view) {
     return std::pair(LogEnd{view.last_term, view.last_index}, !has_found_damage(view));
-  };
-  const auto hides_term = [](const ReplicaView& view) {
-    return view.last_term == 0 && view.last_index > 0;
   };
   const ReplicaView* best = nullptr;
   for (const ReplicaView* view : survivors) {
     if (!is_intact(*view)) continue;
-    if (best != nullptr && (hides_term(*best) || hides_term(*view))) {
-      return fail(Code::kInvalid,
-                  "a surviving host runs release 0.3, which does not tell how recent its log is; "
-                  "upgrade that host, or name the host from which to recover");
-    }
     if (best == nullptr || rank(*view) > rank(*best)) best = view;
   }
   return best;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/replica/members.h"
@@ -26,12 +27,15 @@ unsigned survivable_losses(const call::ReplicaView& primary);
 bool is_opening(const call::ReplicaView& view);
 // Whether the host has opened its replica, which therefore has a log.
 bool is_intact(const call::ReplicaView& view);
+// The trouble of a host whose replica may be out of date. The host stores this text.
+inline constexpr const char* kCopiedReplica = "it has been copied or restored";
+inline bool says_copied(std::string_view trouble) {
+  return trouble.find(kCopiedReplica) != trouble.npos;
+}
 // Whether the host, which is no primary, has found damage in a replica that still opens.
 bool has_found_damage(const call::ReplicaView& view);
 // Returns the intact view with the most recent log, or null. All views must be of one generation.
 // That log holds every acknowledged entry of the others. Among equal logs, one without damage wins.
-// kInvalid: the logs cannot be compared, because a host of release 0.3 reports no last term.
-Result<const call::ReplicaView*> most_recent_log(
-    const std::vector<const call::ReplicaView*>& survivors);
+const call::ReplicaView* most_recent_log(const std::vector<const call::ReplicaView*>& survivors);
 
 }  // namespace headrace::replica

@@ -7,7 +7,6 @@
 #include "core/base/utf8.h"
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/threads/poll.h"
 
@@ -96,7 +95,7 @@ Result<void> ReplicaChange::look() {
 Result<void> ReplicaChange::look_for(const std::vector<std::string>& nodes) {
   const auto is_known = [this](const std::string& name) {
     const auto member = find_member(survey_.members, name);
-    return member && member->protocol_level != kUnknownLevel;
+    return member && has_advert(*member);
   };
   for (unsigned surveys = 1;; ++surveys) {
     if (auto looked = look(); !looked) return looked;

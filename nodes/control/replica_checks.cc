@@ -6,9 +6,8 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/replica/survival.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
-#include "core/wire/released_errors.h"
 
 namespace headrace::control {
 
@@ -64,13 +63,8 @@ Result<Member> find_running_store(const ReplicaSurvey& survey, const std::string
   if (!member) return member;
   const auto node = "node " + printable(member->name);
   if (!is_live(*member)) return fail(Code::kUnreachable, node + " is offline; start it first");
-  if (member->protocol_level == kUnknownLevel) {
-    return fail(Code::kUnreachable,
-                "the release of " + node +
-                    " is not known yet; try again, at a node of release 0.3 or later");
-  }
-  // Release 0.1 does not tell whether it has a store.
-  if (member->has_store || predates_replicas(*member)) return member;
+  if (!has_advert(*member)) return fail(Code::kUnreachable, node + " is still joining; try again");
+  if (member->has_store) return member;
   return fail(Code::kNoStore, node + " has no data directory; choose a daemon, or a program that " +
                                   "opens its node with the option `data`");
 }
@@ -82,10 +76,6 @@ Result<Member> find_new_host(const ReplicaSurvey& survey, const std::string& nam
   const auto node = "node " + printable(member->name);
   if (is_set_node(*member))
     return fail(Code::kInvalid, shown(name) + " is a replica set, so it cannot be a host");
-  if (predates_replicas(*member)) {
-    return fail(Code::kInvalid, node + " runs release " + member->version +
-                                    ", which cannot host a replica set; upgrade that node");
-  }
   const call::ReplicaView* view = survey.view(member->id);
   if (view == nullptr) return fail(Code::kUnreachable, node + " does not answer; try again");
   if (view->state == call::ReplicaView::State::kNone || view->set == set) return member;
@@ -166,7 +156,7 @@ Result<std::string> judge_silent_seed(const std::string& set, const std::string&
 }
 
 bool has_copied_replica(const ReplicaInfo& host) {
-  return host.state == "damaged" && wire::says_copied(host.trouble);
+  return host.state == "damaged" && replica::says_copied(host.trouble);
 }
 
 bool stops_for_copied_replicas(const ReplicaSetInfo& set) {

@@ -29,9 +29,7 @@ Result<void> MoveWatch::look(const Line& ask, const ReplicaSetInfo& set,
 void MoveWatch::record(const ReplicaSetInfo& set, const ReplicaInfo& info, BytesView report) {
   Host& host = hosts_[info.id] = {printable(info.name)};
   if (!call::from_bytes(report, host.report)) {
-    host.warning = host.name + " runs release 0.3, so its waiting jobs may not be in the set " +
-                   "yet, and its durable events, failed jobs, unique keys and schedules stay " +
-                   "on its disk until you upgrade it";
+    host.warning = host.name + " has not reported its earlier work, which may not be in the set";
     return;
   }
   if (host.report.to == set.id) return;

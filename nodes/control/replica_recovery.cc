@@ -40,9 +40,7 @@ Result<RecoveryHost> named_survivor(const ReplicaSurvey& survey, const ReplicaSe
 }
 
 Result<RecoveryHost> best_survivor(const SurvivingHosts& survivors, const ReplicaSetInfo& set) {
-  const auto best = replica::most_recent_log(survivors.views);
-  if (!best) return fail(best.error());
-  if (*best != nullptr) return survivors.host_of(*best);
+  if (const auto* best = replica::most_recent_log(survivors.views)) return survivors.host_of(best);
   if (survivors.hosts.size() == 1) return survivors.hosts.front();
   if (survivors.hosts.empty()) {
     return fail(Code::kUnreachable, "no host of the replica set " + set.name +
@@ -64,7 +62,7 @@ std::vector<std::string> possible_losses(const ReplicaSurvey& survey, const Repl
     const call::ReplicaView* best = nullptr;
     if (view != nullptr && view->generation == own->generation && replica::is_intact(*view) &&
         replica::is_intact(*own))
-      best = replica::most_recent_log({own, view}).value_or(nullptr);
+      best = replica::most_recent_log({own, view});
     if (best == nullptr) unknown.push_back(printable(host.name));
     if (best != nullptr && best != own) ahead.push_back(printable(host.name));
   }

@@ -6,7 +6,6 @@
 #include "core/base/shell_word.h"
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
@@ -141,20 +140,6 @@ bool warn_of_wrong_clocks(const ReplicaView& latest, ReplicaSetInfo& info) {
   return std::ranges::any_of(latest.hosts, &ReplicaView::Host::wrong_clock);
 }
 
-void warn_of_unmeasured_hosts(const ReplicaSurvey& survey, ReplicaSetInfo& info) {
-  std::vector<std::string> names;
-  for (const ReplicaInfo& host : info.hosts) {
-    const Member* member = survey.member(host.id);
-    if (member != nullptr && is_known_to_lack(member->protocol_level, Feature::kReplicaProgress))
-      names.push_back(host.name);
-  }
-  if (names.empty()) return;
-  info.warnings.push_back(
-      "release 0.3 does not check disks, links and clocks, so the set may "
-      "survive fewer losses than it reports; upgrade " +
-      listed_names(names));
-}
-
 const char* state_of_set(const SurveyedSet& set) {
   if (!set.has_primary()) return "unavailable";
   if (set.view.phase == call::SetPhase::kForming) return "forming";
@@ -187,7 +172,6 @@ SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest)
   }
   warn_of_shared_machines(survey, info);
   if (!warn_of_wrong_clocks(latest, info)) warn_of_clock_skew(survey, info);
-  warn_of_unmeasured_hosts(survey, info);
   return set;
 }
 
@@ -238,10 +222,6 @@ const SurveyedSet* ReplicaSurvey::set(const NodeId& id) const {
 
 bool is_set_node(const Member& member) { return !member.leaf && member.tags.contains(kSetNodeTag); }
 
-bool predates_replicas(const Member& member) {
-  return is_known_to_lack(member.protocol_level, Feature::kReplicaSets);
-}
-
 std::string listed_names(const std::vector<std::string>& names) {
   std::string text;
   for (const std::string& name : names) {
@@ -253,8 +233,7 @@ std::string listed_names(const std::vector<std::string>& names) {
 
 void ask_for_replica_views(FanOut& nodes, ReplicaSurvey& survey) {
   for (const Member& member : survey.members) {
-    if (!is_live(member) || !member.has_store || is_set_node(member) || predates_replicas(member))
-      continue;
+    if (!is_live(member) || !member.has_store || is_set_node(member)) continue;
     nodes.ask(member.id, call::ViewReplica{member.id}, [&](const Result<Bytes>& body) {
       if (ReplicaView view; body && call::from_bytes(*body, view)) {
         survey.views.emplace(member.id, std::move(view));
@@ -286,7 +265,7 @@ Result<ReplicaSurvey> survey_replicas(FanOut nodes) {
   ask_for_replica_views(nodes, survey);
   nodes.wait();
   // The role worker may list the stores but not their replicas, so there would seem to be no set.
-  if (survey.views.empty() && std::ranges::none_of(survey.members, predates_replicas)) {
+  if (survey.views.empty()) {
     const auto own = nodes.ask_and_wait(call::ViewReplica{});
     if (!own && own.error().code == Code::kForbidden) return fail(own.error());
   }

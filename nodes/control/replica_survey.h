@@ -38,7 +38,7 @@ struct ReplicaSurvey {
 
 // Whether the member is the node of a replica set.
 bool is_set_node(const Member& member);
-bool predates_replicas(const Member& member);
+inline bool has_advert(const Member& member) { return member.protocol_level != 0; }
 // "a", "a and b", or "a, b and c".
 std::string listed_names(const std::vector<std::string>& names);
 

@@ -50,25 +50,18 @@ TEST_CASE("A host with a wrong clock counts for a quorum, but cannot be the whol
 TEST_CASE("A recovery prefers a later term to a longer log") {
   const auto longer = survivor_with_log(2, 400);
   const auto later = survivor_with_log(3, 12);
-  CHECK(most_recent_log({&longer, &later}).value() == &later);
-  CHECK(most_recent_log({&later, &longer}).value() == &later);
+  CHECK(most_recent_log({&longer, &later}) == &later);
+  CHECK(most_recent_log({&later, &longer}) == &later);
 
   auto flawed = later;
   flawed.hosts = {{.damaged = true}};
-  CHECK(most_recent_log({&flawed, &later}).value() == &later);
+  CHECK(most_recent_log({&flawed, &later}) == &later);
 
   auto damaged = survivor_with_log(4, 500);
   damaged.state = ReplicaView::State::kEmpty;
-  CHECK(most_recent_log({&damaged, &longer}).value() == &longer);
+  CHECK(most_recent_log({&damaged, &longer}) == &longer);
   const ReplicaView opening{.state = ReplicaView::State::kElecting};
-  CHECK(most_recent_log({&damaged, &opening}).value() == nullptr);
-}
-
-TEST_CASE("A recovery does not guess whether the log of a host of release 0.3 is the most recent") {
-  const auto released = survivor_with_log(0, 400);
-  const auto current = survivor_with_log(3, 12);
-  CHECK(most_recent_log({&released}).value() == &released);
-  CHECK_FALSE(most_recent_log({&released, &current}));
+  CHECK(most_recent_log({&damaged, &opening}) == nullptr);
 }
 
 }  // namespace headrace::replica

@@ -266,7 +266,7 @@ Host* Faults::best_survivor(std::vector<Host*> survivors) {
   pointers.reserve(survivors.size());
   for (const Host* host : survivors)
     pointers.push_back(&views.emplace_back(host->replica()->view()));
-  const call::ReplicaView* best = replica::most_recent_log(pointers).value();
+  const call::ReplicaView* best = replica::most_recent_log(pointers);
   if (best == nullptr) return nullptr;
   Host* chosen = survivors[static_cast<std::size_t>(best - views.data())];
   const auto kept_by = [this](const Host* host) {
