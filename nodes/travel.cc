@@ -102,11 +102,6 @@ Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> 
   for (call::MoveQueue call{.name = name, .step = call::MoveQueue::Step::kCancel};;) {
     const auto headway = ask(call).and_then(read_headway);
     if (!headway) return fail(headway.error());
-    if (headway->move == Headway::Move::kUnknown && headway->node == call.at) {
-      return fail(Code::kUnreachable, "the home node of queue " + name +
-                                          " runs release 0.2, which cannot cancel a move; wait for "
-                                          "the move to finish, then move the queue back");
-    }
     cancelled |= headway->move == Headway::Move::kUndone;
     if (headway->awaited.empty()) return cancelled;
     const bool redirected = std::exchange(call.at, headway->node).is_zero();

@@ -29,13 +29,13 @@ bool selects_parents_elsewhere(const JobFilter& filter) {
 }
 
 // Stops those `open` workflows again whose roots an earlier call with `filter` may have ended.
-// That call may have left a stop unconfirmed, or a sweep unfinished.
+// That call may have left a stop unconfirmed.
 Result<void> resume_stops(CallChannel& ask, JobFilter filter, const std::set<JobId>& open,
                           const ChangeOptions& options, std::vector<OwnerInfo>& away) {
   if (open.empty()) return {};
   filter.state.reset();
   filter.states = {JobState::kStopped, JobState::kDropped};
-  WorkflowStops stops(ask, options, Kills::kUnlessStopping);
+  WorkflowStops stops(ask, options);
   Result<void> good;
   const auto note = [&](const JobInfo& job) -> std::optional<How> {
     if (good && is_root_with_open_parts(job) && open.contains(job.workflow.value_or(job.id)))

@@ -39,9 +39,6 @@ class CallChannel {
   virtual bool is_interrupted() const = 0;
   MonoTime deadline_after(Millis time) const { return headrace::deadline_after(now(), time); }
 
-  // Returns those `offline` owners that may have unfinished jobs.
-  virtual std::vector<OwnerInfo> owners_with_hidden_jobs(std::vector<OwnerInfo> offline) = 0;
-
  protected:
   CallChannel() = default;
   CallChannel(const CallChannel&) = default;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "core/queue/queue_spec.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::control {
@@ -20,35 +19,6 @@ Result<std::vector<NodeId>> workers_named(CallChannel& ask, const std::string& n
       nodes.push_back(member.id);
   }
   return nodes;
-}
-
-// An owner of release 0.2 ignores the conditions of is_refined(), and a node of that release drops
-// them when it forwards the call. The caller then reads all candidates and applies the conditions.
-Result<FoundJobs> find_and_refine(CallChannel& ask, const JobFilter& filter, JobQuery& query) {
-  const bool counts = query.detail == JobQuery::Detail::kCount;
-  JobFilter candidates = filter;
-  candidates.limit = limits::kChangedJobs;
-  candidates.retried.reset();
-  candidates.worker.clear();
-  JobQuery next{counts ? JobQuery::Detail::kBrief : query.detail, query.owner, query.above,
-                query.below};
-  for (FoundJobs all; !ask.is_interrupted();) {
-    auto page = find_at(ask, candidates, next);
-    if (!page) return page;
-    if (all.end == 0) all.end = page->end;
-    next.below = std::min(next.below, all.end);
-    for (auto& job : page->jobs) {
-      if (!counts && all.count >= filter.limit) return all;
-      (filter.newest ? query.below : query.above) = job.number;
-      if ((filter.retried && *filter.retried != job.retried_as.has_value()) ||
-          !takes_worker(filter, query, job.consumer, {}, {}) || !query.takes_queue(job.queue))
-        continue;
-      ++all.count;
-      if (!counts) all.jobs.push_back(std::move(job));
-    }
-    if (page->jobs.size() < candidates.limit) return all;
-  }
-  return fail(Code::kTimeout, "the wait was interrupted");
 }
 
 // An owner with a zero ID is the node's own owner. Only the first call goes to all owners at once.
@@ -90,10 +60,7 @@ Result<Uncovered> at_own_owner(CallChannel& ask, OwnerSearch search, const JobQu
 // of a cluster queue may be on its way to the home node, or may have finished at an earlier home.
 Result<Uncovered> with_cluster_queues(CallChannel& ask, const OwnerSearch& search, JobQuery query) {
   const JobFilter& filter = search.filter;
-  // Release 0.1 has no cluster queues, and would not answer a call about queues.
-  const auto probe = ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief}});
-  if (!probe) return fail(probe.error());
-  const auto known = probe->end == 0 ? QueueView{} : ask(call::ViewQueues{});
+  const auto known = ask(call::ViewQueues{});
   if (!known) return fail(known.error());
   std::vector<OwnerInfo> own(1), owners = known->owners;
   if (owners.size() <= 1) return search_at(ask, search, query, own).map([] { return Uncovered{}; });
@@ -132,26 +99,6 @@ Result<FoundJobs> find_at(CallChannel& ask, JobFilter filter, JobQuery& query,
   for (FoundJobs all;; first.reset()) {
     auto page = first ? Result<FoundJobs>(std::move(*first)) : ask(call::FindJobs{filter, query});
     if (!page) return page;
-    if (page->end == 0 && (is_beyond_release(filter) || query.detail != JobQuery::Detail::kAll ||
-                           !query.takes_queue(job::kDefaultQueue))) {
-      return fail(Code::kUnreachable,
-                  "the node runs release 0.1, which can only list jobs by one state and one topic; "
-                  "upgrade that node");
-    }
-    // An older owner, or an older node that forwards the call, has dropped the condition.
-    if (selects_adder(filter, {}) && !page->by_adder) {
-      return fail(
-          Code::kUnreachable,
-          "the owner node, or the node that forwards the call, runs release 0.3 or earlier, "
-          "which cannot select jobs by credential or tenant; upgrade that node");
-    }
-    if (page->end != 0 && !page->refined && is_refined(filter, query)) {
-      auto rest = find_and_refine(ask, filter, query);
-      if (!rest) return rest;
-      rest->jobs.insert(rest->jobs.begin(), all.jobs.begin(), all.jobs.end());
-      rest->count += all.count;
-      return rest;
-    }
     if (all.end == 0) all.end = page->end;
     all.count += page->count;
     all.passed_below = page->passed_below;
@@ -204,10 +151,6 @@ Result<Uncovered> search_owners(CallChannel& ask, const OwnerSearch& search) {
   return Uncovered{away_among(std::move(view->owners))};
 }
 
-bool answers_searches(CallChannel& ask, const NodeId& owner) {
-  return ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief, owner}}).has_value();
-}
-
 Result<void> find_open_workflows(CallChannel& ask, const NodeId& owner, std::set<JobId>& open) {
   const JobFilter filter{.limit = limits::kChangedJobs,
                          .states = {JobState::kStopped, JobState::kDropped, JobState::kExpired,
@@ -217,8 +160,7 @@ Result<void> find_open_workflows(CallChannel& ask, const NodeId& owner, std::set
     const auto page = find_at(ask, filter, query);
     if (!page) return fail(page.error());
     for (const JobInfo& job : page->jobs) {
-      if (!job.parts || !job.workflow) return {};  // The answer comes from an older release.
-      open.insert(*job.workflow);
+      if (job.workflow) open.insert(*job.workflow);
     }
     if (page->jobs.size() < filter.limit) return {};
   }

@@ -38,9 +38,6 @@ struct OwnerSearch {
 };
 Result<Uncovered> search_owners(CallChannel& ask, const OwnerSearch& search);
 
-// A node that is too old for a change gives kUnreachable too, but still answers a search.
-bool answers_searches(CallChannel& ask, const NodeId& owner);
-
 // Adds to `open` the workflows in which a finished parent at `owner` still has unfinished parts. A
 // workflow whose root has finished has such a parent at some owner until all its jobs have finished.
 Result<void> find_open_workflows(CallChannel& ask, const NodeId& owner, std::set<JobId>& open);

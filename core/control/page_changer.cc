@@ -25,14 +25,7 @@ Result<ChangedJobs> ask_change(CallChannel& ask, call::ChangeJobs call,
   }
   const auto& stop = std::get<StopOptions>(options);
   if (stop.kill_after) call.kill_after = static_cast<std::uint64_t>(stop.kill_after->count());
-  auto changed = ask(std::move(call));
-  // A node forwards the call to an older owner if it does not know that owner's release yet.
-  if (changed && stop.kill_after && !changed->knows_kills) {
-    return fail(Code::kProtocol,
-                "the stop was carried out without a kill, because the owner node runs release 0.3 "
-                "or earlier; upgrade that node");
-  }
-  return changed;
+  return ask(std::move(call));
 }
 
 Result<void> PageChanger::change(const std::vector<Choice>& page, JobTally& tally) {
@@ -56,23 +49,15 @@ Result<void> PageChanger::change_alike(How how, Jobs& jobs, JobTally& tally) {
   }
   call::ChangeJobs call{owner, how};
   for (const JobInfo* job : jobs) call.numbers.push_back(job->number);
-  const auto* stop = std::get_if<StopOptions>(&options_);
-  const bool needs_new_owner = stop == nullptr || stop->kill_after.has_value();
-  auto changed = how == How::kRetry ? retry_all_but_parts(jobs, owner)
-                                    : ask_change(ask_, std::move(call), options_);
-  if (changed) {
-    // A refused kill, and the refused retry of a workflow, have the same code.
-    const auto may_move = [how](const JobInfo* job) {
-      return job->state != JobState::kActive && !(how == How::kRetry && job->workflow);
-    };
-    has_moving_jobs_ |= changed->refused > 0 && changed->why.code == Code::kUnreachable &&
-                        std::ranges::any_of(jobs, may_move);
-  } else if (changed.error().code == Code::kUnreachable && needs_new_owner &&
-             answers_searches(ask_, owner)) {
-    changed = ChangedJobs{.refused = jobs.size(), .why = changed.error()};
-  } else {
-    return fail(changed.error());
-  }
+  const auto changed = how == How::kRetry ? retry_all_but_parts(jobs, owner)
+                                          : ask_change(ask_, std::move(call), options_);
+  if (!changed) return fail(changed.error());
+  // A refused kill, and the refused retry of a workflow, have the same code.
+  const auto may_move = [how](const JobInfo* job) {
+    return job->state != JobState::kActive && !(how == How::kRetry && job->workflow);
+  };
+  has_moving_jobs_ |= changed->refused > 0 && changed->why.code == Code::kUnreachable &&
+                      std::ranges::any_of(jobs, may_move);
   add_to_tally(tally, *changed);
   if (how < How::kErase) stops_.add(jobs, *changed);
   return {};

@@ -4,7 +4,6 @@
 
 #include "core/base/deadline.h"
 #include "core/base/timers/owners.h"
-#include "core/call/workflow/retry.h"
 #include "headrace/workflow.h"
 
 namespace headrace::control {
@@ -15,7 +14,6 @@ bool is_root(const JobInfo& job) {
   return job.workflow && !job.parent && !job.retried_as && job.parts;
 }
 
-// An owner of an older release returns a part instead, or nothing.
 std::optional<JobInfo> find_copy_by_tag(CallChannel& ask, const JobId& root,
                                         const std::string& tenant) {
   std::optional<JobInfo> copy;
@@ -36,18 +34,8 @@ std::optional<JobInfo> find_copy_by_tag(CallChannel& ask, const JobId& root,
   return search_owners(ask, search) ? copy : std::nullopt;
 }
 
-Result<ChangedJobs> retry_at_old_owner(CallChannel& ask, const NodeId& owner,
-                                       std::uint64_t number) {
-  call::WorkflowRetry retry(owner, number, ask.now(), [](const NodeId&) { return false; });
-  for (;; ask.wait()) {
-    auto requests = retry.next(ask.now());
-    if (const auto& run = retry.result()) {
-      if (!*run) return ChangedJobs{.refused = 1, .why = run->error()};
-      return ask(call::ChangeJobs{owner, How::kRetry, {number}});
-    }
-    if (requests.empty()) ask.pause(call::WorkflowRetry::kPause);
-    for (auto& request : requests) ask.ask_in_round({}, std::move(request.call), request.use);
-  }
+bool answers_searches(CallChannel& ask, const NodeId& owner) {
+  return ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief, owner}}).has_value();
 }
 
 Result<ChangedJobs> retry_parents(CallChannel& ask, const call::RetryParents& call) {
@@ -56,31 +44,34 @@ Result<ChangedJobs> retry_parents(CallChannel& ask, const call::RetryParents& ca
   while (!changed && changed.error().code == Code::kOutcomeUnknown && !ask.is_interrupted() &&
          answers_searches(ask, call.owner))
     changed = ask(call);
-  if (changed || changed.error().code != Code::kUnreachable || !answers_searches(ask, call.owner))
-    return changed;
-  ChangedJobs sum;
-  for (const auto number : call.numbers) {
-    auto one = retry_at_old_owner(ask, call.owner, number);
-    if (!one) return one;
-    sum.add_retries(*one);
-  }
-  return sum;
+  return changed;
+}
+
+// Whether a tenant has given this root the ID of another job, whose workflow must not be stopped.
+bool is_false_root(CallChannel& ask, const JobInfo& job) {
+  if (!is_root(job) || (!job.id_from_tenant && job.tenant.empty())) return false;
+  const auto named = ask(call::GetJob{*job.workflow});
+  return named && named->topic != job.topic;
+}
+
+// Whether the filter has a condition other than its states and its tag.
+bool has_further_conditions(const JobFilter& of) {
+  return !(of.topic + of.queue + of.where + of.key + of.id_part + of.after).empty() ||
+         !(of.worker + of.credential + of.tenant).empty() || of.since || of.until ||
+         of.min_attempts > 0 || of.max_attempts != kUnlimited || of.failed || of.retried;
 }
 
 }  // namespace
 
 // Further conditions select only some parts, which must not stop the others.
-std::optional<JobId> whole_workflow_of(JobFilter filter) {
-  const std::string tag = std::exchange(filter.tag, {});
+std::optional<JobId> whole_workflow_of(const JobFilter& filter) {
   std::set states(filter.states.begin(), filter.states.end());
   if (filter.state) states.insert(*filter.state);
-  filter.states.clear();
-  filter.everywhere = false;
   const std::set unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
-  if (!tag.starts_with(kWorkflowTag) || !filter.topic.empty() || is_beyond_release(filter) ||
+  if (!filter.tag.starts_with(kWorkflowTag) || has_further_conditions(filter) ||
       !(states.empty() || std::ranges::includes(states, unfinished)))
     return {};
-  const auto root = JobId::parse(tag.substr(kWorkflowTag.size()));
+  const auto root = JobId::parse(filter.tag.substr(kWorkflowTag.size()));
   return root ? std::optional(*root) : std::nullopt;
 }
 
@@ -90,12 +81,6 @@ bool is_unsuccessful_root(const JobInfo& job) {
 
 bool is_root_with_open_parts(const JobInfo& job) {
   return is_root(job) && job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
-}
-
-bool is_false_root(CallChannel& ask, const JobInfo& job) {
-  if (!is_root(job) || (!job.id_from_tenant && job.tenant.empty())) return false;
-  const auto named = ask(call::GetJob{*job.workflow});
-  return named && named->topic != job.topic;
 }
 
 Result<JobInfo> find_latest(CallChannel& ask, const JobId& id, Follow follow) {
@@ -118,8 +103,7 @@ Result<JobInfo> find_latest(CallChannel& ask, const JobId& id, Follow follow) {
 
 // --- Stops.
 
-WorkflowStops::WorkflowStops(CallChannel& ask, const ChangeOptions& options, Kills kills)
-    : ask_(ask), kills_(kills) {
+WorkflowStops::WorkflowStops(CallChannel& ask, const ChangeOptions& options) : ask_(ask) {
   if (const auto* stop = std::get_if<StopOptions>(&options)) options_ = *stop;
 }
 
@@ -129,14 +113,7 @@ void WorkflowStops::add(const std::vector<const JobInfo*>& jobs, const ChangedJo
     added_.insert(root);
   }
   for (const JobInfo* job : jobs) {
-    const JobId root = job->workflow.value_or(job->id);  // It may have returned a workflow since.
-    const bool is_open = std::ranges::count(changed.open_workflows, root) > 0;
-    if (!is_root(*job) && (!is_open || job->parent)) continue;
-    if (is_false_root(ask_, *job)) {
-      false_roots_.insert(root);
-    } else if ((is_open || is_unsuccessful_root(*job)) && added_.insert(root).second) {
-      (is_open ? to_sweep_ : to_sweep_if_open_).insert(root);
-    }
+    if (is_false_root(ask_, *job)) false_roots_.insert(job->workflow.value_or(job->id));
   }
 }
 
@@ -157,7 +134,6 @@ Result<void> WorkflowStops::add_tag(const JobFilter& filter, const std::vector<N
   return {};
 }
 
-// A node that is too old for the call gives kUnreachable.
 Result<void> WorkflowStops::store_for_tag(const JobId& root, const NodeId& owner,
                                           bool only_stores) {
   call::ConfirmStops call{
@@ -184,10 +160,7 @@ Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
       if (auto asked = confirm(owner, std::exchange(page, {})); !asked) return asked;
     }
   }
-  std::erase_if(to_sweep_, [this](const JobId& root) { return false_roots_.contains(root); });
-  auto good = sweep_workflows(ask_, to_sweep_, options_, kills_);
-  if (good) good = sweep_open_workflows(ask_, to_sweep_if_open_, options_, kills_);
-  if (good) good = report_unconfirmed(away);
+  auto good = report_unconfirmed(away);
   if (!good || refused_kill_.empty()) return good;
   return fail(Code::kOutcomeUnknown,
               "the workflow was stopped, but some of its jobs may go on running: " + refused_kill_);
@@ -206,7 +179,6 @@ Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId
     call::ConfirmStops::Reply reply;
     if (!call::from_bytes(*body, reply))
       return fail(Code::kProtocol, "the owner's answer is malformed");
-    if (reply.has_old_owners) to_sweep_.insert(roots.begin(), roots.end());
     if (!reply.refused_kill.empty()) refused_kill_ = reply.refused_kill;
     unconfirmed_.insert(reply.offline.begin(), reply.offline.end());
     if (reply.busy.empty() || !unconfirmed_.empty()) return {};

@@ -1,23 +1,22 @@
-// The caller's side of the stop and the retry of a workflow. The owners carry both out, except for
-// owners of release 0.4. Each function blocks, and can safely be repeated.
+// The caller's side of the stop and the retry of a workflow. The owners carry both out. Each
+// function blocks, and can safely be repeated.
 #pragma once
 
 #include <map>
 #include <set>
 #include <vector>
 
-#include "core/control/workflow_sweep.h"
+#include "core/control/job_change.h"
+#include "core/control/owner_search.h"
 
 namespace headrace::control {
 
 // Returns the root's first ID if the filter selects a whole workflow by its tag.
-std::optional<JobId> whole_workflow_of(JobFilter filter);
+std::optional<JobId> whole_workflow_of(const JobFilter& filter);
 // Whether the job is a root that has finished without success, and has not been retried.
 bool is_unsuccessful_root(const JobInfo& job);
 // Whether the job is a root that has unfinished parts, or had such parts when it finished.
 bool is_root_with_open_parts(const JobInfo& job);
-// Whether a tenant has given this root the ID of another job, whose workflow must not be stopped.
-bool is_false_root(CallChannel& ask, const JobInfo& job);
 
 enum class Follow : std::uint8_t { kNothing, kRoots, kAllJobs };
 // Returns the job's latest copy, if the job is one to follow. A root is found even if its earlier
@@ -27,7 +26,7 @@ Result<JobInfo> find_latest(CallChannel& ask, const JobId& id, Follow follow);
 // The workflows that one call stops.
 class WorkflowStops final {
  public:
-  WorkflowStops(CallChannel& ask, const ChangeOptions& options, Kills kills = Kills::kAll);
+  WorkflowStops(CallChannel& ask, const ChangeOptions& options);
 
   // An owner has given this answer to a change that ends `jobs`.
   void add(const std::vector<const JobInfo*>& jobs, const ChangedJobs& changed);
@@ -35,8 +34,8 @@ class WorkflowStops final {
   Result<void> add_finished(const std::vector<const JobInfo*>& roots);
   // Stores a stop at one of the `owners`, if the filter selects a whole workflow by its tag.
   Result<void> add_tag(const JobFilter& filter, const std::vector<NodeId>& owners);
-  // Stores such a stop at `owner`, unless that node is too old. With `only_stores`, the owner leaves
-  // the jobs to the caller until finish(), or for a second.
+  // Stores such a stop at `owner`, unless that node is unreachable. With `only_stores`, the owner
+  // leaves the jobs to the caller until finish(), or for a second.
   Result<void> store_for_tag(const JobId& root, const NodeId& owner, bool only_stores);
   bool contains(const JobId& root) const { return added_.contains(root); }
   bool is_stored_at(const NodeId& owner, const JobId& root) const;
@@ -49,11 +48,9 @@ class WorkflowStops final {
   Result<void> report_unconfirmed(std::vector<OwnerInfo>* away) const;
 
   CallChannel& ask_;
-  const Kills kills_;
   StopOptions options_;
   std::set<JobId> added_, false_roots_;
   std::map<NodeId, std::set<JobId>> stored_;  // By the owner that has the stop.
-  std::set<JobId> to_sweep_, to_sweep_if_open_;
   std::set<NodeId> unconfirmed_;
   std::string refused_kill_;
 };

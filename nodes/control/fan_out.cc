@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "core/base/deadline.h"
-#include "nodes/control/replica_survey.h"
 #include "nodes/threads/poll.h"
 
 namespace headrace::control {
@@ -77,10 +76,6 @@ Result<Answer> FanOut::ask_alone(call::Any call) {
 MonoTime FanOut::now() const { return runtime::mono_now(); }
 void FanOut::pause(Millis time) { runtime::Poll(time).pause(); }
 bool FanOut::is_interrupted() const { return runtime::interrupted(); }
-
-std::vector<OwnerInfo> FanOut::owners_with_hidden_jobs(std::vector<OwnerInfo> offline) {
-  return control::owners_with_hidden_jobs({line_.target, line_.timeout}, std::move(offline));
-}
 
 void FanOut::wait() {
   const Millis grace{kind_ == Timeout::kStrict ? 0 : 500};

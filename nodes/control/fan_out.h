@@ -78,7 +78,6 @@ class FanOut final : public CallChannel {
   MonoTime now() const override;
   void pause(Millis time) override;
   bool is_interrupted() const override;
-  std::vector<OwnerInfo> owners_with_hidden_jobs(std::vector<OwnerInfo> offline) override;
 
  private:
   struct Round;

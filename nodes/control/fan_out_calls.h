@@ -9,7 +9,6 @@
 
 namespace headrace::control {
 
-// Nodes of release 0.3 and earlier ignore JobQuery::without_tenant.
 Result<JobPage> search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant = false,
                             bool only_roots = false);
 Result<JobTally> count_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant = false);

@@ -89,10 +89,6 @@ Result<ChangedJobs> change_one(FanOut ask, const JobId& id,
     if (!job && job.error().code == Code::kUnreachable && how({}) == How::kStop)
       return fail(stop_without_root(ask, id, options, job.error()));
     if (!job) return fail(job.error());
-    if (!job->added_by)
-      return fail(Code::kUnreachable,
-                  "cannot change job " + id.hex() +
-                      ": the node that reported it runs release 0.1; upgrade that node");
     control::WorkflowStops stops(ask, options);
     if (how(*job) == How::kErase && control::is_unsuccessful_root(*job)) {
       auto good = stops.add_finished({&*job}).and_then([&] { return stops.finish(); });
@@ -176,8 +172,7 @@ Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
   if (!job) return fail(job.error());
   if (auto& payload = job->payload) return std::move(*payload);
   return fail(Code::kNotFound, "job " + id.hex() + " is " + std::string(to_string(job->state)) +
-                                   ", and its payload has been deleted, or its owner node runs a "
-                                   "release that cannot return payloads");
+                                   ", and its payload has been deleted");
 }
 
 Result<PartReader> JobControl::part_reader(JobId id, Millis timeout) const {

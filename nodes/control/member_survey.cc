@@ -6,7 +6,6 @@
 
 #include "core/base/utf8.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace::control {
 namespace {
@@ -53,13 +52,7 @@ void ask_for_leaves(FanOut& nodes, MemberSurvey& survey) {
       continue;
     }
     const auto use = [&survey, store](Result<std::vector<Member>> list) {
-      if (!list) {
-        if (!is_known_to_lack(store.protocol_level, Feature::kLeaves))
-          survey.silent.push_back(store);
-        return;
-      }
-      // A node of release 0.3 drops the field `leaf` when it passes the list on.
-      for (Member& row : *list) row.leaf |= row.endpoint.empty() && !row.has_store;
+      if (!list) return survey.silent.push_back(store);
       merge_list(survey.members, *list);
       survey.lists.emplace(store.id, std::move(*list));
     };

@@ -49,7 +49,7 @@ inline Result<Wanted> to_subscription(std::string topic, const OnOptions& option
     begin = end + 1;
   }
   auto wanted = to_wanted(std::move(topic), options);
-  if (wanted) wanted->sink = wanted->aside = true;  // nodes of the first release know sinks alone
+  if (wanted) wanted->sink = wanted->aside = true;
   return wanted;
 }
 

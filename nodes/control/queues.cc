@@ -8,7 +8,6 @@
 #include "core/control/owner_search.h"
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/limits/fields.h"
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
@@ -236,7 +235,7 @@ Result<void> Queues::resume_node(const std::string& node, Millis timeout) {
                                    "; `headrace queue list` shows the suspended nodes");
 }
 
-// An owner is asked only about the consumers that it reports. Released owners report none.
+// An owner is asked only about the consumers that it reports.
 Result<std::size_t> Queues::resume_workers(const std::vector<NodeId>& nodes, Millis timeout) {
   control::FanOut owners(target_, timeout);
   std::size_t resumed = 0;
@@ -258,9 +257,7 @@ Result<std::size_t> Queues::resume_workers(const std::vector<NodeId>& nodes, Mil
       members.and_then([&](const auto&) { return view_all_owners(owners, {}, resume_at); });
   if (!away) return fail(away.error());
   for (const Member& member : *members) {
-    if (!is_live(member) || !supports(member.protocol_level, Feature::kWorkerPauses) ||
-        std::ranges::count(*away, member.id, &OwnerInfo::id) == 0)
-      continue;
+    if (!is_live(member) || std::ranges::count(*away, member.id, &OwnerInfo::id) == 0) continue;
     return fail(Code::kOutcomeUnknown, "node " + printable(member.name) +
                                            " does not answer, and may still pause the workers; "
                                            "resume them again when that node answers");

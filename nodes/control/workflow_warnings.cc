@@ -35,8 +35,7 @@ std::optional<Note> workflow_warning(BytesView items) {
   for (wire::Reader in(items); in.ok() && !in.at_end();) {
     const BytesView item = in.raw();
     std::vector<NewJob> jobs;
-    if (!is_workflow_item(item) || !items_need_stored_stops(item) || !read_workflow(item, jobs))
-      continue;
+    if (!is_workflow_item(item) || !read_workflow(item, jobs)) continue;
     for (const NewJob& job : jobs) {
       const bool has_parts = job.step->wait && job.step->wait->mode != PartsMode::kOnError;
       if (has_parts && job.extras->key_until == KeyUntil::kDone)

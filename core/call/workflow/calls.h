@@ -54,16 +54,12 @@ struct KeyOutcomes {
 
 namespace call {
 
-inline constexpr Need kNeedsWorkflows{Feature::kWorkflows, "has no workflows"};
-
 // Reads one page of the outcomes that a parent has. Fails with kNotFound if the owner keeps no
 // outcomes for that job.
 struct ReadParts {
   static constexpr Kind kKind{152};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
-  static constexpr Need kNeeds{kNeedsWorkflows.feature, kNeedsWorkflows.lack,
-                               /*only_to_forward=*/true};
   using Answer = Bytes;  // A Page.
   struct Page {
     std::uint32_t total = 0;
@@ -81,8 +77,7 @@ struct ReadParts {
 
   NodeId addressee() const { return owner; }
   void fields(auto& f) {
-    f.id(owner).number(number).number(from).flag(only_to_retry).later(with_retried, false);
-    f.later(for_run, false);
+    f.id(owner).number(number).number(from).flag(only_to_retry).flag(with_retried).flag(for_run);
   }
 };
 

@@ -48,9 +48,6 @@ struct FactProgress {
 
 namespace call {
 
-inline constexpr Need kNeedsWholeWorkflows{Feature::kStoredStops,
-                                           "cannot treat a workflow as a whole"};
-
 // Gives facts to another owner, which answers after its sync.
 struct ExchangeFacts {
   static constexpr Kind kKind{157};
@@ -84,17 +81,15 @@ struct ConfirmStops {
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds = kNeedsWholeWorkflows;
   using Answer = Bytes;  // A Reply.
   struct Reply {
     // The owners that have not confirmed.
     std::vector<NodeId> busy{}, offline{};
-    bool has_old_owners = false;  // Of release 0.4, whose jobs the caller must stop.
     std::string refused_kill{};
 
     void fields(auto& f) {
       f.ids(busy, limits::kValueElements).ids(offline, limits::kValueElements);
-      f.flag(has_old_owners).text(refused_kill, limits::kErrorBytes);
+      f.text(refused_kill, limits::kErrorBytes);
     }
   };
   NodeId owner{};
@@ -111,7 +106,7 @@ struct ConfirmStops {
   }
   void fields(auto& f) {
     f.id(owner).ids(roots, limits::kChangedJobs).millis(patience).flag(by_tag);
-    f.number_or_nil(kill_after).later(only_stores, false);
+    f.number_or_nil(kill_after).flag(only_stores);
   }
 };
 
@@ -121,7 +116,6 @@ struct RetryParents {
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr Need kNeeds = kNeedsWholeWorkflows;
   static constexpr std::size_t kMostParents = 32;
   using Answer = ChangedJobs;
   NodeId owner{};
@@ -132,7 +126,7 @@ struct RetryParents {
   NodeId addressee() const { return owner; }
   std::string change_text() const { return "retry " + count_of(numbers.size(), "workflow"); }
   void fields(auto& f) {
-    f.id(owner).numbers(numbers, kMostParents, UINT64_MAX).millis(patience).later(repeat, false);
+    f.id(owner).numbers(numbers, kMostParents, UINT64_MAX).millis(patience).flag(repeat);
   }
 };
 
@@ -160,7 +154,6 @@ struct RetryStep {
 struct CountWorkflow {
   static constexpr Kind kKind{161};
   static constexpr Server kServer = Server::kOwner;
-  static constexpr Need kNeeds = kNeedsWholeWorkflows;
   using Answer = Bytes;  // A Reply.
   struct Reply {
     std::vector<std::uint64_t> counts{};  // By JobState.
@@ -173,7 +166,7 @@ struct CountWorkflow {
       f.numbers(counts, static_cast<std::size_t>(kLastJobState) + 1, UINT64_MAX);
       f.ids(owners, limits::kValueElements);
       f.texts(names, limits::kValueElements, limits::kNameBytes);
-      f.later_if(!failing.empty(), [&] { f.ids(failing, 1); });
+      f.ids(failing, 1);
     }
   };
   struct Selection {

@@ -12,7 +12,7 @@ namespace headrace {
 namespace {
 
 constexpr char kMapOfOneEntry = '\x81';
-// Only an item has this mode, which stands for OnFailure::kStop. Release 0.4 refuses it.
+// Only an item has this mode, which stands for OnFailure::kStop.
 constexpr PartsMode kStopMode{4};
 
 PartsMode encoded_mode(OnFailure rule) {
@@ -140,25 +140,6 @@ bool is_workflow_item(BytesView item) { return item.starts_with(kMapOfOneEntry);
 bool has_workflow(BytesView items) {
   for (wire::Reader in(items); in.ok() && !in.at_end(); in.skip()) {
     if (is_workflow_item(in.rest())) return true;
-  }
-  return false;
-}
-
-bool items_need_stored_stops(BytesView items) {
-  for (wire::Reader in(items); in.ok() && !in.at_end();) {
-    if (!is_workflow_item(in.rest())) {
-      if (job_needs_stored_stops(in.raw())) return true;
-      continue;
-    }
-    in.map(1);
-    in.skip();
-    for (auto left = in.array(limits::kWorkflowJobs); left > 0 && in.ok(); --left) {
-      wire::Reader step(in.raw());
-      step.array(limits::kValueElements);
-      step.skip();
-      if (step.u64() == static_cast<std::uint64_t>(kStopMode)) return true;
-      if (job_needs_stored_stops(step.rest())) return true;
-    }
   }
   return false;
 }

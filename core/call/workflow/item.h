@@ -1,8 +1,8 @@
 // The encoding of a workflow as one of the Items that commit together (core/call/event_row.h).
 //
-// The item is a map with one entry, which releases before 0.4 refuse. The key says whether a handler
-// has returned the workflow. The value lists the jobs, each after its parent. A job names its parent
-// only by position, so a caller cannot attach a job to another workflow. All functions are pure.
+// The item is a map with one entry. The key says whether a handler has returned the workflow. The
+// value lists the jobs, each after its parent. A job names its parent only by position, so a caller
+// cannot attach a job to another workflow. All functions are pure.
 #pragma once
 
 #include <cstddef>
@@ -25,8 +25,6 @@ std::optional<OnFailure> parse_on_failure(std::string_view word);  // "fail", "r
 bool is_workflow_item(BytesView item);
 // Reads `items` only as far as it is well-formed, and decodes no item.
 bool has_workflow(BytesView items);
-// Whether any item needs Feature::kStoredStops. Reads `items` like has_workflow().
-bool items_need_stored_stops(BytesView items);
 // Appends the jobs with their NewJob::step. The caller applies check_new(). Fails with kInvalid.
 Result<void> read_workflow(BytesView item, std::vector<NewJob>& jobs);
 

@@ -98,11 +98,7 @@ void WorkflowRetry::change_level() {
       const auto some = rest.first(std::min(rest.size(), limits::kChangedJobs));
       const std::vector page(some.begin(), some.end());
       rest = rest.subspan(some.size());
-      if (is_new_(where.first)) {
-        requests_.push_back({RetryStep{where.first, page, copies ? run_ : 0, room_[where]}, use});
-      } else if (copies) {
-        requests_.push_back({ChangeJobs{where.first, ChangeJobs::How::kRetry, page}, use});
-      }
+      requests_.push_back({RetryStep{where.first, page, copies ? run_ : 0, room_[where]}, use});
     }
   }
 }

@@ -1,8 +1,8 @@
 // WorkflowRetry: copies the unsuccessful jobs below one parent, which may be at several owners.
 //
 // It first walks down the tree, and has the owners check each job. Only then does it copy the jobs,
-// from the leaves upwards. Its user makes the calls, and copies the top parent afterwards. That user
-// is the parent's owner, or the program itself if the owner runs release 0.4.
+// from the leaves upwards. The parent's owner makes the calls, and copies the top parent
+// afterwards.
 #pragma once
 
 #include <deque>
@@ -23,11 +23,10 @@ class WorkflowRetry final {
     Any call;
     std::function<void(const Result<Answer>&)> use;
   };
-  using IsNew = std::function<bool(const NodeId& owner)>;  // Whether the owner knows RetryStep.
 
   // The retry waits for jobs that are being stopped, but only `until` that time.
-  WorkflowRetry(const NodeId& owner, std::uint64_t number, MonoTime until, IsNew is_new)
-      : top_{owner, number, true}, until_(until), is_new_(std::move(is_new)) {}
+  WorkflowRetry(const NodeId& owner, std::uint64_t number, MonoTime until)
+      : top_{owner, number, true}, until_(until) {}
 
   // Call this when all earlier requests have their answers. If there is neither a request nor a
   // result, call it again after kPause.
@@ -55,7 +54,6 @@ class WorkflowRetry final {
 
   const FailedJob top_;
   MonoTime until_;
-  const IsNew is_new_;
   Step step_ = Step::kBegin;
   std::deque<Request> requests_;
   std::map<JobId, FailedJob> jobs_;  // The top parent has the zero ID here.

@@ -64,7 +64,7 @@ void FactSpreader::after_telling(const NodeId& owner, std::function<void(bool)> 
   advance_at_ = turn_.mono;
 }
 
-// An owner that has left, or that runs release 0.4, cannot say where it has sent jobs.
+// An owner that has left cannot say where it has sent jobs.
 void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Reply& reply) const {
   const auto* entry = facts_.find(key);
   if (entry == nullptr) return;
@@ -84,10 +84,8 @@ void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Repl
   // The origin may have covered jobs, although it has exchanged none with this owner.
   needed.insert(entry->fact.origin);
   needed.erase(self);
-  const auto is_mute = [this](const NodeId& owner) {
-    return owners_.has_left(owner) || owners_.reach_for_facts(owner) == Reach::kTooOld;
-  };
-  if (entry->fact.everywhere || std::ranges::any_of(needed, is_mute)) {
+  const auto has_left = [this](const NodeId& owner) { return owners_.has_left(owner); };
+  if (entry->fact.everywhere || std::ranges::any_of(needed, has_left)) {
     for (const NodeId& owner : owners_.list()) needed.insert(owner);
   }
   const auto serial = spread->second.serial;
@@ -95,18 +93,15 @@ void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Repl
     const auto at = recipients_.find(owner);
     const bool has_confirmed = at != recipients_.end() && at->second.told >= serial &&
                                !at->second.unapplied.contains(serial);
-    if (has_confirmed || owners_.has_left(owner) || owners_.reach_of(owner) == Reach::kTooOld)
-      continue;
-    const Reach reach = owners_.reach_for_facts(owner);
-    reply.has_old_owners |= reach == Reach::kTooOld;
-    if (reach != Reach::kTooOld) add(reach == Reach::kOnline ? reply.busy : reply.offline, owner);
+    if (!has_confirmed && !has_left(owner))
+      add(owners_.is_online(owner) ? reply.busy : reply.offline, owner);
   }
 }
 
 bool FactSpreader::is_idle() const {
   return facts_.to_spread().empty() && std::ranges::none_of(recipients_, [this](const auto& one) {
            return has_news(one.second) && !one.second.calls.has_failed() &&
-                  owners_.reach_for_facts(one.first) == Reach::kOnline;
+                  owners_.is_online(one.first);
          });
 }
 
@@ -135,12 +130,10 @@ void FactSpreader::take_new_facts() {
 }
 
 void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
-  const Reach reach = owners_.reach_for_facts(owner);
-  wake_waiter(recipient, reach);
-  // An old owner has no list, and the workflows here would wait for that list in vain.
-  if (reach == Reach::kTooOld) recipient.list_after.reset();
+  const bool is_online = owners_.is_online(owner);
+  wake_waiter(recipient, is_online);
   // These keys would pile up during a long absence. The owner deletes such facts itself later.
-  if (reach != Reach::kOnline) return recipient.obsolete.clear();
+  if (!is_online) return recipient.obsolete.clear();
   const bool is_urgent = has_news(recipient) || recipient.list_after || !recipient.obsolete.empty();
   if (!is_urgent && recipient.unapplied.empty()) return;
   // A stop must not wait for the next poll, but a refusing owner must not be called without a break.
@@ -149,17 +142,15 @@ void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
   advance_at_ = std::min(advance_at_, recipient.calls.due());
 }
 
-void FactSpreader::wake_waiter(Recipient& recipient, Reach reach) const {
+void FactSpreader::wake_waiter(Recipient& recipient, bool is_online) const {
   // A stop gets its serial only at its release, so the waiter's goal must move up to that serial.
   auto& stops = recipient.unreleased;
   for (; !stops.empty() && !facts_.unreleased().contains(stops.back()); stops.pop_back())
     recipient.awaited = last_serial_;
   // The awaited fact may have been deleted, and `told` would then never reach its serial.
   const bool has_all = !has_news(recipient) || recipient.told >= recipient.awaited;
-  // An old owner stores no facts, and would otherwise never get an outcome.
-  const bool is_told = reach == Reach::kTooOld || (stops.empty() && has_all);
-  if (recipient.waiter && (is_told || reach == Reach::kOffline))
-    std::exchange(recipient.waiter, {})(is_told);
+  const bool is_told = stops.empty() && has_all;
+  if (recipient.waiter && (is_told || !is_online)) std::exchange(recipient.waiter, {})(is_told);
 }
 
 // Facts that the owner has not applied get only half of the room, so that they cannot hold up new
@@ -239,7 +230,7 @@ void FactSpreader::review() {
     call::ConfirmStops::Reply open;
     find_unconfirmed(reviewed_, open);
     // An owner that has not confirmed could still bring a covered job, which would then run.
-    if (!open.busy.empty() || !open.offline.empty() || open.has_old_owners) continue;
+    if (!open.busy.empty() || !open.offline.empty()) continue;
     for (auto& [owner, recipient] : recipients_) recipient.obsolete.push_back(reviewed_);
     erase(reviewed_);
     // At the slow pace, facts could be declared faster than they are deleted.

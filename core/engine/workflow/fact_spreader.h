@@ -38,7 +38,6 @@ class FactSpreader final {
   bool is_idle() const;  // Whether all online owners have been told.
 
  private:
-  using Reach = OtherOwners::Reach;
   struct Spread {
     std::uint64_t serial = 0;
     std::set<NodeId> partners{};  // As the other owners have reported them.
@@ -62,7 +61,7 @@ class FactSpreader final {
     return by_serial_.upper_bound(recipient.told) != by_serial_.end();
   }
   void advance(const NodeId& owner, Recipient& recipient);
-  void wake_waiter(Recipient& recipient, Reach reach) const;
+  void wake_waiter(Recipient& recipient, bool is_online) const;
   std::vector<std::uint64_t> choose_facts(Recipient& recipient) const;
   void exchange(const NodeId& owner, Recipient& recipient);
   void on_reply(Recipient& recipient, const std::vector<std::uint64_t>& serials,

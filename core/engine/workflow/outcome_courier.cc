@@ -35,7 +35,7 @@ void OutcomeCourier::end_turn(const NodeId& successor) {
     const Exchange& exchange = exchanges_[owner];
     if (turn_.mono < due(exchange)) {
       next_timer_ = std::min(next_timer_, due(exchange));
-    } else if (owners_.reach_of(owner) == OtherOwners::Reach::kOnline) {
+    } else if (owners_.is_online(owner)) {
       begin(owner, owner == successor);
     }
   }
@@ -47,7 +47,7 @@ bool OutcomeCourier::is_idle() const {
     const auto at = exchanges_.find(owner);
     const bool asked_in_vain = at != exchanges_.end() && at->second.pause > Millis{} &&
                                at->second.news == table_.unclaimed_news();
-    return asked_in_vain || owners_.reach_of(owner) != OtherOwners::Reach::kOnline;
+    return asked_in_vain || !owners_.is_online(owner);
   });
 }
 

@@ -27,10 +27,9 @@ void WaitAuditor::end_turn() {
     if (!questions_.is_open()) end_round(*round);
   };
   for (const NodeId& owner : owners_.list()) {
-    const auto reach = owners_.reach_of(owner);
-    // An offline owner may have the parts. An old owner cannot, so the round counts without it.
-    round->complete &= reach != OtherOwners::Reach::kOffline;
-    if (reach == OtherOwners::Reach::kOnline)
+    const bool is_online = owners_.is_online(owner);
+    round->complete &= is_online;  // An offline owner may have the parts.
+    if (is_online)
       calls_.ask<call::FindWaits::Found>(questions_, call::FindWaits{owner, round->keys}, answered);
   }
   if (!questions_.is_open()) end_round(*round);

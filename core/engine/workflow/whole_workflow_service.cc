@@ -3,6 +3,7 @@
 #include "core/base/timers/calls.h"
 #include "core/router/authorize.h"
 #include "core/store/meta.h"
+#include "headrace/workflow.h"
 
 namespace headrace {
 namespace {
@@ -30,7 +31,6 @@ MonoTime WholeWorkflowService::next_timer() const {
 void WholeWorkflowService::serve(Ticket ticket, call::ConfirmStops& call) {
   Confirmation& confirmation = confirmations_.emplace_back(
       Confirmation{ticket, turn_.mono + std::min(call.patience, timers::kLongestPatience)});
-  confirmation.reply.has_old_owners = !facts().conditions.stores_facts;
   for (const JobId& root : call.roots) {
     if (call.by_tag)
       facts().request_stop(turn_,
@@ -71,10 +71,6 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
     meta::touch(turn_.batch(Level::kDisk));
     router_.close_call(ticket, std::move(*all), turn_.after(Level::kDisk));
   };
-  const auto is_new = [this](const NodeId& owner) {
-    return owner == node_.config.id ||
-           !is_known_to_lack(node_.level_of(owner), Feature::kStoredStops);
-  };
   const MonoTime until = turn_.mono + std::min(call.patience, timers::kLongestPatience);
   const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
   for (const auto number : call.numbers) {
@@ -96,7 +92,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
                                     });
     };
     Retry& retry =
-        retries_.try_emplace(number, Retry{{node_.config.id, number, until, is_new}}).first->second;
+        retries_.try_emplace(number, Retry{{node_.config.id, number, until}}).first->second;
     retry.callers.emplace_back(done);
     // A second retry of the same parent would copy its parts twice.
     if (retry.callers.size() > 1) continue;
@@ -126,7 +122,6 @@ void WholeWorkflowService::check_other_owners(Retry& retry, const job::Job& pare
   const job::QueueSpec& queue = parts_.owner->queues().of(parent.topic, parent.extras->queue);
   if (!queue.cluster || parent.extras->unique.empty()) return;
   const NodeId home = where.successor(where.home(queue.name).node);
-  if (!where.knows_adds(home)) return;
   const auto key = job::UniqueKeys::name_of(parent.topic, parent.extras->unique);
   const auto answered = [refuse, id = parent.id](Turn&, const auto& found) {
     if (!found) return refuse(Code::kUnreachable, found.error().message);
@@ -213,7 +208,7 @@ void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
       if (sum.failing.empty()) sum.failing = reply->failing;
       count_at(count, reply->owners);
     };
-    if (owner == node_.config.id || owners_.reach_of(owner) == OtherOwners::Reach::kOnline) {
+    if (owner == node_.config.id || owners_.is_online(owner)) {
       calls_.ask<call::CountWorkflow::Reply>(count->calls,
                                              call::CountWorkflow{owner, 0, count->jobs}, counted);
     } else {

@@ -18,20 +18,10 @@ void WorkflowService::open() {
   spreader_.emplace(turn_, table().facts(), owners, calls_);
   courier_.emplace(turn_, table(), *spreader_, owners, calls_);
   auditor_.emplace(turn_, table(), owners, calls_);
-  const auto has_old_owners = [this] {
-    const PlacementTable& where = parts_.job_transfer->where();
-    return !table().facts().conditions.stores_facts ||
-           !std::ranges::all_of(list(), [&](const NodeId& one) { return where.stores_facts(one); });
-  };
-  parts_.owner->admission().check_workflows_by([this] { return may_store_workflows(); },
-                                               has_old_owners);
-  on_member({}, false);
   hold_workflows();
 }
 
 void WorkflowService::on_member(const NodeId& member, bool has_returned) {
-  table().facts().conditions.stores_facts =
-      !node_.config.is_replica_set || parts_.job_transfer->where().stores_facts(node_.config.id);
   // A store that has joined during this owner's absence was not in list() when the hold began.
   const bool is_store = parts_.job_transfer->where().is_there(member) && member != node_.config.id;
   spreader_->on_member(member, has_returned && is_store && !table().empty());
@@ -56,15 +46,6 @@ void WorkflowService::follow_facts() {
   if (held_until_ == kNever || (turn_.mono < held_until_ && spreader_->awaits_lists())) return;
   held_until_ = kNever;
   parts_.owner->hold_workflows(turn_, false);
-}
-
-// An older host could not read the jobs of a workflow if it became the primary.
-Result<void> WorkflowService::may_store_workflows() const {
-  if (!node_.config.is_replica_set || parts_.job_transfer->where().takes_workflows(node_.config.id))
-    return {};
-  return fail(Code::kUnreachable, "a host of the replica set " + node_.config.name +
-                                      " runs a release before 0.4, which has no workflows; "
-                                      "upgrade all of its hosts");
 }
 
 // A store that may be an outdated copy must neither erase outcomes nor judge its parents.
@@ -143,7 +124,7 @@ void WorkflowService::serve(Ticket ticket, call::PutOutcomes& call) {
 }
 
 void WorkflowService::serve(Ticket ticket, call::ExchangeFacts& call) {
-  if (parts_.relay->conditions().held || !table().facts().conditions.stores_facts)
+  if (parts_.relay->conditions().held)
     return router_.close_call(ticket, fail(Code::kUnreachable, "the node cannot store facts now"));
   auto reply = call::to_bytes(spreader_->answer(call));
   if (table().facts().all().empty()) return router_.close_call(ticket, std::move(reply));
@@ -165,23 +146,13 @@ Result<void> WorkflowService::check_outcomes(const call::PutOutcomes::Rows& rows
     if (parts_.job_transfer->is_leaving() && (entry == nullptr || entry->parents.empty()))
       return fail(Code::kUnreachable, "the node is leaving the cluster");
   }
-  return may_store_workflows();
+  return {};
 }
 
 // --- The other owners.
 
-OtherOwners::Reach WorkflowService::reach_of(const NodeId& owner) const {
-  if (!parts_.job_transfer->where().is_there(owner)) return Reach::kOffline;
-  const ProtocolLevel level = node_.level_of(owner);
-  if (supports(level, Feature::kWorkflows)) return Reach::kOnline;
-  return is_known_to_lack(level, Feature::kWorkflows) ? Reach::kTooOld : Reach::kOffline;
-}
-
-OtherOwners::Reach WorkflowService::reach_for_facts(const NodeId& owner) const {
-  const Reach reach = reach_of(owner);
-  return reach == Reach::kOnline && !parts_.job_transfer->where().stores_facts(owner)
-             ? Reach::kTooOld
-             : reach;
+bool WorkflowService::is_online(const NodeId& owner) const {
+  return parts_.job_transfer->where().is_there(owner) && node_.has_advert(owner);
 }
 
 bool WorkflowService::has_left(const NodeId& owner) const {

@@ -32,13 +32,11 @@ class WorkflowService final : public Service, public OtherOwners {
 
  private:
   std::vector<NodeId> list() const override { return parts_.job_transfer->where().other_owners(); }
-  Reach reach_of(const NodeId& owner) const override;
-  Reach reach_for_facts(const NodeId& owner) const override;
+  bool is_online(const NodeId& owner) const override;
   bool has_left(const NodeId& owner) const override;
   void hold_workflows();
 
   bool may_exchange() const;
-  Result<void> may_store_workflows() const;
   Result<void> check_outcomes(const call::PutOutcomes::Rows& rows) const;
   job::WorkflowTable& table() const { return parts_.owner->workflows(); }
 

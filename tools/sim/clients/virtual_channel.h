@@ -38,9 +38,6 @@ class VirtualChannel final : public control::CallChannel {
   MonoTime now() const override { return events_.now(); }
   void pause(Millis time) override;
   bool is_interrupted() const override { return is_interrupted_; }
-  std::vector<OwnerInfo> owners_with_hidden_jobs(std::vector<OwnerInfo> offline) override {
-    return offline;
-  }
 
  private:
   void give_turn(bool to_operation);  // Returns when the other thread has given the turn back.
