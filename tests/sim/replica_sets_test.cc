@@ -47,8 +47,12 @@ TEST_CASE("hosts that use their own stores before the set has retired are caught
 }
 
 TEST_CASE("a new set that does not wait for the work of its hosts is caught") {
-  const auto check = GENERATE(Check::kOrder, Check::kUniqueKeys, Check::kWarnsInTime);
+  const auto check = GENERATE(Check::kOrder, Check::kUniqueKeys);
   CHECK(caught("replicas-recreate", Plant::kOwesNothing, check));
+}
+
+TEST_CASE("an owner that gives up on another owner that was never away is caught") {
+  CHECK(caught("replicas-recreate", Plant::kSwallowsInquiries, Check::kWarnsInTime));
 }
 
 TEST_CASE("a replica with a row of its own is caught") {

@@ -106,12 +106,7 @@ MachinePlan World::plan_machine(MachineNumber number) {
     plan.jobs.early_dispatch = false;                       // by which an order may begin anew after a crash
   }
   if (scenario_.has_set()) plan_for_set(plan);
-  // Older releases can run parts, but they can neither store a workflow nor run a parent.
-  if (scenario_.workflows > 0) plan.is_current = plan.has_store || number + 1 == scenario_.nodes;
   if (leaves_[number]) plan.leaf_key = std::to_string(random_.next()).append(32, '.').substr(0, 32);
-  // An older store would give its jobs to no leaf.
-  plan.is_current |= plan.is_leaf() || (plan.has_store && has_leaves());
-  plan.is_current |= scenario_.interrupted_hand_overs > 0;
   if (scenario_.is_farm) plan_for_farm(plan);
   if (plan.is_set || scenario_.is_farm || (plan.has_store && !scenario_.owners_consume)) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
@@ -135,8 +130,6 @@ MachinePlan World::plan_machine(MachineNumber number) {
 void World::plan_for_set(MachinePlan& plan) {
   const auto permanent = ReplicaSet::last_permanent(scenario_);
   plan.is_set = plan.number == 0;
-  // A dissolution keeps the order only if no host runs an older release.
-  plan.is_current = plan.is_set || (scenario_.has_dissolutions() && plan.has_store);
   plan.seeds = {control_endpoint(1), control_endpoint(2)};
   if (plan.is_set) plan.jobs.early_dispatch = false;
   if (plan.number <= permanent) return;
@@ -305,7 +298,6 @@ void World::finish() {
   auto before = lives();
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kAdded) continue;
-    if (travels() && ended_at_retired(*tracked.id)) continue;
     const MachineNumber first_owner = scenario_.has_dissolutions() ? 1 : 0;
     const auto owner = travels() ? first_owner : tracked.owner.value_or(tracked.adder);
     if (owner >= machines_.size()) continue;  // No machine has this job of a client.

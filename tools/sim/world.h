@@ -94,7 +94,6 @@ class World final {
   void await_force(const std::function<bool()>& is_made);
   void hand_over_until(MachineNumber number, const std::string& heir, MonoTime end);
   void depart(MachineNumber number, bool retire, unsigned asked);
-  bool ended_at_retired(const JobId& id);
 
   // workload_records.cc
   void plan_changes();

@@ -21,7 +21,6 @@ enum class Exemption : std::uint8_t {
   kLostRefusal,
   kRepeatElsewhere,
   kSilentSuccessor,
-  kOlderSuccessor,
   kMergedKeys,
   kScheduleFailover,
   kRestoredBackup,
@@ -32,7 +31,6 @@ enum class Exemption : std::uint8_t {
   kStallBehindWorkflow,
   kStallBehindRoot,
   kStallBehindOwner,
-  kStallAtOlderWorker,
 };
 
 struct ExemptionText {
@@ -61,7 +59,6 @@ inline constexpr auto kExemptions = std::to_array<ExemptionText>({
     {"silent successor",
      "If that owner is silent for 20 s, the add is accepted with the warning "
      "`job.duplicates_possible`."},
-    {"older successor", "A successor of release 0.5 or earlier takes no results."},
     {"merged keys",
      "If two owners each had a job with the same key, one of these jobs keeps the key."},
     {"schedule failover", "Both sides can fire a schedule that has `failover`."},
@@ -78,8 +75,6 @@ inline constexpr auto kExemptions = std::to_array<ExemptionText>({
     {"no stall: other owner",
      "An owner that waits for earlier jobs at another owner learns only from that owner whether "
      "those jobs fail."},
-    {"no stall: older worker",
-     "A worker of release 0.4 or earlier cannot report that its handlers are stuck."},
 });
 
 }  // namespace headrace::sim

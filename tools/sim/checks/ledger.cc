@@ -210,8 +210,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
     broken(Check::kOneOutcome, named(tag) + ": " + named(item.token) + " was given twice");
   }
   if (is_shared(tracked)) check_limits(owner, tracked);
-  if (!is_shared(tracked)) hands_over_unordered_.erase(owner);
-  if (item.deliveries > limits::kDeliveries + item.attempt - 1) {
+  if (item.deliveries > kMostDeliveries + item.attempt - 1) {
     broken(Check::kDeliveries, named(tag) + " is handed out for the " +
                                    std::to_string(item.deliveries) + "th time at attempt " +
                                    std::to_string(item.attempt));

@@ -21,6 +21,9 @@
 
 namespace headrace::sim {
 
+// The most workers that a job may lose in a run.
+inline constexpr unsigned kMostDeliveries = 20;
+
 enum class Check : unsigned {
   kNothingLost,   // an acknowledged job is on disk as deep as was said, until it has ended
   kOneOutcome,    // an outcome never changes, and no second one is accepted
@@ -183,8 +186,7 @@ class Ledger final {
   // Whether the add has created several jobs, and an exemption covers that.
   bool excuses_copies(const Tracked& tracked);
   std::set<NodeId> retired;
-  std::set<MachineNumber> drops_results;  // These have warned that their successor takes no results.
-  void rows_stored(MachineNumber machine, const WriteBatch& batch);
+  void rows_stored(const WriteBatch& batch);
   void add_sent(MachineNumber to, wire::Reader& add);  // `add` stands behind the number of the call.
   void rows_sent(wire::Reader& in);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
@@ -265,7 +267,6 @@ class Ledger final {
   std::uint64_t forces_ended_as_ = 0;
   std::map<MachineNumber, std::uint64_t> successor_given_up_as_, full_until_;
   std::set<Tag> may_be_overtaken_;
-  std::set<MachineNumber> hands_over_unordered_;  // From the warning until the node's next dispatch.
   MonoTime absent_since_ = kNever, absent_until_ = MonoTime::min();
   std::deque<Shadow> retired_shadows_;
   std::vector<Activity> activities_;

@@ -49,12 +49,10 @@ std::string Ledger::with_places(const Tracked& tracked) const {
 
 // A warning covers only the jobs that are unfinished at that moment. If the warning names a queue, or
 // the node that has the earlier jobs, the warning covers only the jobs of that queue or node.
-// A hand-over with an older release warns only once, so that warning also covers the rest of the hand-over.
 void Ledger::order_abandoned(MachineNumber machine, const std::string& warning) {
   const auto says = [&](const std::string& words) {
     return warning.find(words) != std::string::npos;
   };
-  if (says("takes part")) hands_over_unordered_.insert(machine);
   std::optional<MachineNumber> holder;
   for (MachineNumber at = 1; at < shadows_.size(); ++at) {
     if (says("node m" + std::to_string(at) + " has been ")) holder = at;
@@ -180,16 +178,13 @@ void Ledger::add_sent(MachineNumber to, wire::Reader& add) {
     job(tag_of(one.params)).sent_to.insert(to);
 }
 
-void Ledger::rows_stored(MachineNumber machine, const WriteBatch& batch) {
+void Ledger::rows_stored(const WriteBatch& batch) {
   if (!travel_) return;
   for (const Changes changes(batch); const auto& [name, line] : changes.lines) {
     for (const BytesView row : line.appended) {
       const auto transfer = job::read_transfer(row);
       if (!transfer || transfer->label.purpose != job::TransferLabel::Purpose::kBequest) continue;
-      for (const auto& one : transfer->jobs) {
-        job(tag_of(one.params)).handed_over = true;
-        if (hands_over_unordered_.contains(machine)) may_be_overtaken_.insert(tag_of(one.params));
-      }
+      for (const auto& one : transfer->jobs) job(tag_of(one.params)).handed_over = true;
     }
   }
 }

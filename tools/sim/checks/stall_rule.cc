@@ -150,8 +150,7 @@ void StallRule::check_failures(const Machine& owner, const call::ProgressReport&
   }
 }
 
-void StallRule::check(const Machine& owner, const call::ProgressReport& report,
-                      bool has_mute_workers) {
+void StallRule::check(const Machine& owner, const call::ProgressReport& report) {
   using Work = call::WaitingWork;
   // A hung disk is a stall of its own, which stands for all topics.
   if (owner.peer()->owner() == nullptr ||
@@ -171,8 +170,7 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report,
   auto useful_runs = state.useful_runs;
   world_.ledger.evaluated({Check::kStalls});
   check_failures(owner, report, before, state);
-  for (auto [topic, excuse] : due_topics(owner, runs_since(owner, before.activities))) {
-    if (!excuse && has_mute_workers) excuse = Exemption::kStallAtOlderWorker;
+  for (const auto& [topic, excuse] : due_topics(owner, runs_since(owner, before.activities))) {
     if (before.useful_runs[topic] != useful_runs[topic]) continue;
     Wait& wait = state.waits[topic] = before.waits.emplace(topic, Wait{now, now}).first->second;
     wait.unexcused_since = std::min(wait.unexcused_since, now);

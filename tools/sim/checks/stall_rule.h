@@ -26,8 +26,7 @@ class StallRule final {
       : world_(world), machines_(machines) {}
 
   // Call one of these two for each machine, every few seconds.
-  // `has_mute_workers`: handlers are stuck at workers that cannot report it.
-  void check(const Machine& owner, const call::ProgressReport& report, bool has_mute_workers);
+  void check(const Machine& owner, const call::ProgressReport& report);
   void forget(const Machine& owner) { owners_.erase(owner.plan().number); }
 
  private:

@@ -113,9 +113,6 @@ void Machine::begin_process() {
   }
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
-  // Some nodes count as release 0.2, which gets no joined adds.
-  if (counts_as_older_release()) config.advertised_level = 2;
-  if (world_.plant == Plant::kOwesNothing && store_) config.advertised_level = 5;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
   // In some incarnations, even small adds are staged.

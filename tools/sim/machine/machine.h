@@ -97,7 +97,8 @@ enum class Plant : std::uint8_t {
   kHidesSecondMoves,      // No search reports the jobs that have arrived and left again.
   kHidesParents,          // No search shows which jobs have parts.
   kSpoilsResults,         // The last byte of each result is wrong.
-  kOwesNothing,           // As in release 0.5, only the hosts of a new set hold back their callers.
+  kOwesNothing,           // A new set hears that its hosts have no earlier work.
+  kSwallowsInquiries,     // No owner gets another owner's questions about IDs and unique keys.
   kForgetsHandedKeys,     // No owner knows of a unique key when another owner asks.
 };
 
@@ -151,7 +152,6 @@ struct MachinePlan {
   std::function<void()> crash{};  // its process, by a job
   bool pausable = false;          // its consumers
   bool broken = false;            // it can run no job
-  bool is_current = false;        // It never counts as an older release.
   bool is_set = false;            // it is the node of the replica set
   Bytes leaf_key{};               // Empty unless the machine runs a leaf.
 
@@ -258,7 +258,6 @@ class Machine final {
   const MachinePlan& plan() const { return plan_; }
   NodeId id() const { return id_; }
   Incarnation incarnation() const { return incarnation_; }
-  bool counts_as_older_release() const { return id_.low() % 4 == 0 && !plan_.is_current; }
   const Shadow& shadow() const { return shadow_; }
   const Peer* peer() const;
   Now now() const;  // by this machine's clocks
@@ -352,7 +351,6 @@ class Machine final {
 
 // These functions read the machine's disk.
 SettingsTable stored_records(const Machine& machine);
-bool is_retiring(const Machine& machine);  // Also true once it has retired.
 bool has_retired(const Machine& machine);  // A retired machine does not start again.
 
 }  // namespace headrace::sim

@@ -1,9 +1,11 @@
 // What a turn of the Peer asks for, carried out.
+#include <deque>
+
 #include "core/base/timers/owners.h"
 #include "core/engine/store_parts.h"
 #include "core/wire/kinds.h"
 #include "core/wire/leaf.h"
-#include "headrace/limits/jobs.h"
+#include "core/wire/settings.h"
 #include "tools/sim/describe.h"
 #include "tools/sim/machine/leaf_connections.h"
 #include "tools/sim/machine/process.h"
@@ -34,13 +36,32 @@ bool is_from_new_sender(wire::Kind kind, wire::Reader in) {
   return announce.number >> 32 != 0;
 }
 
+// Replaces each record of owed work by a newer record, in which the host owes nothing.
+template <typename Message>
+void deny_owed_work(Send& send, wire::Reader in) {
+  Message message;
+  if (!decode(in, message)) return;
+  std::deque<Bytes> values;
+  for (wire::SettingRecord& record : message.records) {
+    OwedWork work;
+    if (!record.name.starts_with("$debt.") || !record.value ||
+        !call::from_bytes(*record.value, work) || work.state != OwedWork::State::kOwed)
+      continue;
+    values.push_back(call::to_bytes(OwedWork{work.host, work.set, OwedWork::State::kDelivered}));
+    record = {record.name, record.counter + 1, send.to, values.back()};
+  }
+  Bytes changed;
+  encode(changed, message);
+  send.message = std::move(changed);
+}
+
 std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 
 }  // namespace
 
 void Machine::carry_out(TurnOutput output) {
   for (auto& commit : output.commits) {
-    world_.ledger.rows_stored(plan_.number, commit.batch);
+    world_.ledger.rows_stored(commit.batch);
     process_->disk.submit(std::move(commit));
   }
   process_->disk.add_reads(std::move(output.reads));
@@ -81,7 +102,7 @@ void Machine::watch(const NodeId& to, BytesView message) {
   if (kind == wire::Kind::kJobItem) {
     wire::JobItem item;
     if (!decode(in, item)) return;
-    if (world_.plant == Plant::kCountsDeliveries) item.deliveries += limits::kDeliveries;
+    if (world_.plant == Plant::kCountsDeliveries) item.deliveries += kMostDeliveries;
     world_.ledger.item_sent(plan_.number, to, item);
   } else if (kind == wire::Kind::kJobDone) {
     wire::JobDone done;
@@ -108,9 +129,14 @@ void Machine::act(Send& action) {
   if (world_.plant == Plant::kSwallowsEnds && kind == wire::Kind::kJobDone) return;
   if (world_.plant == Plant::kHidesRecords && is_of_records(kind)) return;
   if (world_.plant == Plant::kEchoesLeaves && kind == wire::Kind::kLeave) return;
+  if (world_.plant == Plant::kSwallowsInquiries && kind == call::FindAdds::kKind) return;
   if (world_.plant == Plant::kKeepsOldSessions && is_from_new_sender(kind, in)) return;
   if (world_.plant == Plant::kForgetsHandedKeys && kind == call::FindAdds::kKind) {
     if (const auto key = action.message.find("open"); key != Bytes::npos) ++action.message[key];
+  }
+  if (world_.plant == Plant::kOwesNothing) {
+    if (kind == wire::Kind::kSettingChanges) deny_owed_work<wire::SettingChanges>(action, in);
+    if (kind == wire::Kind::kSettingRecords) deny_owed_work<wire::SettingRecords>(action, in);
   }
   if (world_.plant == Plant::kProbesOvertake && kind == call::Hello::kKind) action.lane = wire::Lane::kControl;
   if (action.to == id_) {
@@ -198,7 +224,6 @@ void Machine::act(Note& action) {
     world_.ledger.successor_given_up(plan_.number);
     world_.ledger.check_warning(world_.events.now(), action.text, timers::kSilentOwnerWait);
   }
-  if (std::string_view(action.code.name()) == "job.results_dropped") world_.ledger.drops_results.insert(plan_.number);
   if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);
   if (std::string_view(action.code.name()) == "workflow.root_lost") world_.ledger.broken(Check::kNotStuck, action.text);
   if (world_.trace.written()) {

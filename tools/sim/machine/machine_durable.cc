@@ -45,13 +45,6 @@ SettingsTable stored_records(const Machine& machine) {
   return table;
 }
 
-bool is_retiring(const Machine& machine) {
-  if (!machine.snapshot()) return false;
-  const auto table = stored_records(machine);
-  const auto* own = table.find("$store." + machine.id().hex());
-  return own != nullptr && own->value.value_or("").size() > 1;
-}
-
 bool has_retired(const Machine& machine) {
   const auto rows = machine.snapshot();
   return rows && !meta::retired(*rows).value().empty();

@@ -81,9 +81,8 @@ void Plane::answer(const EventBatch& batch, const Bytes& params, MonoTime now) {
   if (transfer->waiting > 0) machine_.wait({transfer, now + kAnswerPatience});
 }
 
-void Plane::set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                       BytesView registrations) {
-  HEADRACE_CHECK(machine_.set_member(node, life, level, registrations, time_.now()).has_value());
+void Plane::set_member(const NodeId& node, Incarnation life, BytesView registrations) {
+  HEADRACE_CHECK(machine_.set_member(node, life, registrations, time_.now()).has_value());
   RegistrationAdvert advert;
   wire::Reader in(registrations);
   if (!registrations.empty()) decode(in, advert);

@@ -40,8 +40,7 @@ class Plane final : public EventPort {
   void ask(const Now& now, std::string_view topic, BytesView params, BytesView payload,
            Nanos patience, bool all, OpenRequests::Done done);
 
-  void set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
-                  BytesView registrations) override;
+  void set_member(const NodeId& node, Incarnation life, BytesView registrations) override;
   void remove_member(const NodeId& node) override;
   void remove_leaving_member(const NodeId& node) override;
   void forget_member(const NodeId& node) override { machine_.forget_member(node, time_.now()); }

@@ -103,7 +103,7 @@ void WorkflowLedger::check_add(Tag tag, const JobId& add) {
     ledger_.broken(Check::kOneOutcome, job_name(tag) + " starts in a second add");
 }
 
-void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held) {
+void WorkflowLedger::run_begins(const job::HeldJob& held) {
   const WorkflowJob& job = plans_.at(tag_of(held.params));
   for (const Tag part : job.parts) {
     ledger_.evaluated({Check::kParentsWait});
@@ -114,8 +114,6 @@ void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held)
     ledger_.broken(Check::kPartsSeen, job_name(job.tag) + " arrives with " +
                                           std::to_string(held.terms->parts) + " parts");
   }
-  if (!job.parts.empty() && worker.counts_as_older_release())
-    ledger_.broken(Check::kPartsSeen, job_name(job.tag) + " runs where it cannot read its parts");
 }
 
 void WorkflowLedger::parts_read(const job::HeldJob& held,

@@ -35,7 +35,7 @@ class WorkflowLedger final {
   void retry_asked(const JobId& job) { retries_.try_emplace(job, events_.now()); }
   MonoTime last_copy(const JobId& root) { return workflows_[root].last_copy; }
   const job::Job& contents(MachineNumber at, std::uint64_t number) { return jobs_[{at, number}]; }
-  void run_begins(const Machine& worker, const job::HeldJob& held);
+  void run_begins(const job::HeldJob& held);
   void parts_read(const job::HeldJob& held, const std::vector<PartOutcome>& outcomes);
   // The run fails because its owner lacks some outcomes, which may happen only to an outdated run.
   void parts_missing(const job::HeldJob& held);

@@ -139,7 +139,7 @@ void WorkflowPrograms::prepare_run(MachineNumber at, const job::HeldJob& held,
   const WorkflowJob* job = plans_.find(tag_of(held.params));
   if (job == nullptr) return run();
   first_copies_.try_emplace(job->tag, held.id);
-  ledger_.run_begins(*machines_[at], held);
+  ledger_.run_begins(held);
   if (job->parts.empty()) return run();
   const auto answered = [this, held, run](const Result<Answer>& answer) {
     on_parts(held, answer);

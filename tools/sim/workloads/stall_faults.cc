@@ -128,9 +128,6 @@ bool StallFaults::follows_failures(const Machine& owner, const call::WaitingWork
 void StallFaults::look() {
   world_.events.after(std::chrono::seconds{2}, [this] { look(); });
   const auto expected = part_stalled_by(current_);
-  // A worker of an older release cannot tell an owner that it is stuck.
-  const bool is_unknown = current_ == Standstill::kDeafHandlers &&
-                          std::ranges::any_of(machines_, &Machine::counts_as_older_release);
   for (const auto& machine : machines_) {
     if (!machine->up() || machine->paused()) {
       rule_.forget(*machine);
@@ -139,7 +136,7 @@ void StallFaults::look() {
     auto report = machine->peer()->progress();
     if (world_.plant == Plant::kHidesStalls)
       std::erase_if(report.waits, [](const auto& work) { return !work.topic.empty(); });
-    rule_.check(*machine, report, is_unknown);
+    rule_.check(*machine, report);
     for (const auto& stall : progress::find_stalls(report, progress::kShortestStall)) {
       seen_.insert(stall.work.cause);
       reported_.insert(stall.part);

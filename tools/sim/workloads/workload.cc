@@ -204,7 +204,6 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
           const auto code = answer.error().code;
           const bool lost = (code == Code::kNotFound || code == Code::kUnreachable) && tracked.may_be_lost;
           if (ledger_.excuses(Exemption::kWeakLevel, lost) || code == Code::kStore) return;
-          if (travels() && ended_at_retired(*tracked.id)) return;
           return ledger_.broken(Check::kAnswers,
                                 "waiting for " + name + " ends with: " + answer.error().message);
         }

@@ -180,14 +180,4 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
   if (asked == kForEver) ledger_.broken(Check::kAllDone, "a node cannot retire");
 }
 
-// An owner that retires keeps the results that its successor cannot take.
-bool World::ended_at_retired(const JobId& id) {
-  const bool has_ended = std::ranges::any_of(machines_, [&](const auto& one) {
-    const auto* row = one->shadow().written().find(id);
-    return row != nullptr && !row->moved && is_terminal(row->state) && is_retiring(*one) &&
-           ledger_.drops_results.contains(one->plan().number);
-  });
-  return ledger_.excuses(Exemption::kOlderSuccessor, has_ended);
-}
-
 }  // namespace headrace::sim
