@@ -1,10 +1,18 @@
 // JobTransfer: packs and sends transfer batches, and applies their outcomes.
 #include "core/engine/job_transfer.h"
 
+#include "core/base/shell_word.h"
 #include "core/base/timers/owners.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace {
+
+std::optional<job::TransferBatch> JobTransfer::read_batch(BytesView row) {
+  auto batch = job::read_transfer(row);
+  const bool has_events = batch && batch->label.purpose == Purpose::kEvents;
+  if (has_events && !outbox::Relay::can_read_events(batch->events)) batch.reset();
+  return batch;
+}
 
 Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
   if (auto opened = owing_.open(turn, store); !opened) return opened;
@@ -13,13 +21,18 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
   if (!rows) return fail(rows.error());
   job::JobReader reader(store);
   for (const auto& [to, row] : *rows) {
-    auto transfer = job::read_transfer(row).value_or(job::TransferBatch{});
-    UnderWay& sent = under_way_[to] = {transfer.label};
-    if (StoreMover::has_packed(sent.label)) {
-      mover_.restore(to, std::move(transfer), reader);
+    auto transfer = read_batch(row);
+    if (!transfer) {
+      parts_.relay.transfers_to(to).hold_unreadable_row();
+      under_way_[to].is_known = false;
       continue;
     }
-    for (job::Job& job : transfer.jobs) {
+    UnderWay& sent = under_way_[to] = {transfer->label};
+    if (StoreMover::has_packed(sent.label)) {
+      mover_.restore(to, std::move(*transfer), reader);
+      continue;
+    }
+    for (job::Job& job : transfer->jobs) {
       const auto here = reader.standing(job.number).value_or(nullptr);
       // Only a job that still waits is frozen again. Without that, it could run here and at the
       // target.
@@ -31,7 +44,18 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
       sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
     }
   }
-  return {};
+  // A failed read must not pass for a job that has finished, which would then not be frozen.
+  return reader.status();
+}
+
+Result<void> JobTransfer::check_batch(const NodeId& to) const {
+  if (!under_way_.contains(to) || !parts_.relay.transfers_to(to).has_unreadable_row()) return {};
+  return fail(Code::kStore,
+              "no jobs can move to node " + where().name_of(to) +
+                  ", because the stored batch that was on its way there cannot be read: to go on, "
+                  "run `headrace outbox drop /jobs --node " +
+                  shell_word(where().name_of(self_)) +
+                  "`, which keeps the batch's jobs, although they may then run twice");
 }
 
 void JobTransfer::end_turn(Turn& turn) {
@@ -154,7 +178,7 @@ void JobTransfer::send_held_jobs(Turn& turn, const std::string& queue,
     if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
     Route& route = routes_.at(served_);
     if (!packing) return put_off(later, route, packing.error().message);
-    if (!route.open || holds_workflows_back(later, route, *packing)) return;
+    if (!route.open) return;
     if (!packing->jobs.empty()) return send(later, route, std::move(packing->jobs), {}, true);
     holds_.release(served_, route.aim.to, packing->listed);
     route.order = {};  // One of them may have changed during the read.
@@ -182,7 +206,7 @@ void JobTransfer::finish_move(Turn& turn, const std::string& queue, Route& route
 }
 
 void JobTransfer::packed(Turn& turn, Route& route, job::TransferSelection packing) {
-  if (!route.open || holds_workflows_back(turn, route, packing)) return;
+  if (!route.open) return;
   // A held job must go ahead of its key, which only send_held_jobs() arranges.
   std::erase_if(packing.jobs, [&](const job::PackedJob& one) {
     return holds_.is_held(served_, route.aim.to, one.job->number);
@@ -222,27 +246,6 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
   reconsider();
 }
 
-// The whole route waits, so that no job overtakes a job of a workflow.
-bool JobTransfer::holds_workflows_back(const Now& now, Route& route,
-                                       const job::TransferSelection& packing) {
-  const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
-  if (std::ranges::any_of(packing.jobs, needs_facts) && !where().stores_facts(route.aim.to)) {
-    put_off(now, route,
-            "node " + where().name_of(route.aim.to) +
-                " runs a release before 0.5, which would ignore options of these jobs: upgrade "
-                "that node");
-    return true;
-  }
-  const auto in_workflow = [](const job::PackedJob& one) { return one.job->in_workflow(); };
-  if (std::ranges::none_of(packing.jobs, in_workflow) || where().takes_workflows(route.aim.to))
-    return false;
-  put_off(now, route,
-          "node " + where().name_of(route.aim.to) +
-              " runs a release before 0.4, which cannot take the jobs of a workflow: upgrade that "
-              "node");
-  return true;
-}
-
 void JobTransfer::put_off(const Now& now, Route& route, std::string why) {
   route.trouble = std::move(why);
   route.pause = timers::kRefusedBatchPauses.after(route.pause);
@@ -255,7 +258,8 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
   const auto over = under_way_.extract(to);
   if (!over) return;
   reconsider();
-  const auto& [label, jobs] = over.mapped();
+  const job::TransferLabel& label = over.mapped().label;
+  const std::vector<job::JobPtr>& jobs = over.mapped().jobs;
   if (StoreMover::has_packed(label)) {
     if (attempt_ && !refusal) ++attempt_->progress;
     return mover_.settled(turn, to, label, refusal);
@@ -280,10 +284,9 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
     const bool heeds_keys = label.purpose == Purpose::kBequest && !parts_.is_set &&
                             standing_.owner.is_zero() && queue != nullptr && !queue->cluster;
     // A copy of a key is right only if the job's end at the successor cannot release the key.
-    const bool obeys_unique_after = where().obeys_unique_after(to);
     const auto keeps_key = [&](const job::Job& job) {
       return heeds_keys && job.extras->unique_for != Millis{} &&
-             (job.extras->unique_after == UniqueAfter::kAny || !obeys_unique_after);
+             job.extras->unique_after == UniqueAfter::kAny;
     };
     bool has_lost_keys = false;
     for (const auto& job : jobs) {
@@ -307,22 +310,24 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
   }
 }
 
-// Settles the batches whose streams will never report an outcome.
+// Settles the batches whose streams will never report an outcome, and reports unreadable batches.
 void JobTransfer::settle_unanswered(Turn& turn) {
   for (auto at = under_way_.begin(); at != under_way_.end();) {
     const NodeId to = at->first;
-    const auto count = at++->second.jobs.size();
+    UnderWay& sent = at++->second;
+    if (const auto good = check_batch(to); !good && !std::exchange(sent.has_logged, true))
+      turn.note(LogCode::error("job.transfer_unreadable"), good.error().message);
     outbox::Stream& stream = parts_.relay.transfers_to(to);
-    const bool damaged = stream.pending() == 0;
-    if (!damaged && !parts_.settings.is_retired(to)) continue;
-    if (damaged || !parts_.settings.has_retired_itself(to)) {
+    const bool dropped = stream.pending() == 0;
+    if (!dropped && !parts_.settings.is_retired(to)) continue;
+    if (dropped || !sent.is_known || !parts_.settings.has_retired_itself(to)) {
       turn.note(LogCode::warning("job.transfer_unknown"),
                 "it is unknown whether node " + where().name_of(to) + " received " +
-                    std::to_string(count) +
+                    (sent.is_known ? std::to_string(sent.jobs.size()) : "some") +
                     " transferred jobs: they stay on this node, and may run twice");
     }
     // A retired node has recorded its last accepted batch. Keeping those jobs would run them twice.
-    const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
+    const bool taken = !dropped && where().has_taken(to, stream.last_position().receipt());
     settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));
     stream.drop(turn);
   }

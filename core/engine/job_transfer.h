@@ -6,6 +6,9 @@
 // At most one batch is in flight for each queue and for each target node. So no later batch can
 // overtake a refused one, and one number tells each sender what a retired node has accepted.
 //
+// A stored batch that cannot be read stays in flight, and so stops all transfers to its target,
+// until an operator drops the batch or the target is gone for good.
+//
 // Owned by the StoreEngine. One thread. Only open() blocks.
 #pragma once
 
@@ -23,7 +26,7 @@
 
 namespace headrace {
 
-// A home's reason to refuse jobs. Nodes of all releases send this text, so it must not change.
+// A home's reason to refuse jobs.
 inline constexpr const char* kRefusedAtMaxLength = "the queue is at its max_length";
 
 class JobTransfer final : private outbox::Relay::Carrier {
@@ -64,6 +67,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
   }
 
   const PlacementTable& where() const { return parts_.where; }
+  // Fails with kStore if the batch in flight to `to` cannot be read.
+  Result<void> check_batch(const NodeId& to) const;
   bool idle() const;  // No job is ready to go to a node that would accept it.
 
   // job_transfer_wishes.cc. Callers repeat these calls until the Headway names nothing to wait for.
@@ -144,6 +149,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
   struct UnderWay {
     job::TransferLabel label;
     std::vector<job::JobPtr> jobs{};
+    bool is_known = true;     // False if the batch was already unreadable at the start.
+    bool has_logged = false;  // That the batch is unreadable.
   };
   // Exists while this node hands its jobs over in order to leave. `heir` is the successor.
   struct Leaving {
@@ -159,7 +166,6 @@ class JobTransfer final : private outbox::Relay::Carrier {
     bool chases = false;  // The attempt has had to send work that was added after it began.
     bool drains = true;   // The time that the caller has given to running jobs is not over.
     bool was_empty = false;
-    bool has_warned = false;  // Of finished jobs that the successor cannot take.
     bool holds_adds = false;
   };
   struct Arrival {
@@ -192,6 +198,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   std::string why_refused(const Now& now, const job::TransferBatch& transfer);
 
   // job_transfer.cc
+  static std::optional<job::TransferBatch> read_batch(BytesView row);
   void settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) override;
   void settle_unanswered(Turn& turn);
   void advance(Turn& turn, const std::string& queue, Route& route);
@@ -204,7 +211,6 @@ class JobTransfer final : private outbox::Relay::Carrier {
   void packed(Turn& turn, Route& route, job::TransferSelection packing);
   void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
             std::vector<job::TransferredKey> keys = {}, bool ahead = false);
-  bool holds_workflows_back(const Now& now, Route& route, const job::TransferSelection& packing);
   void put_off(const Now& now, Route& route, std::string why);
 
   // job_transfer_standing.cc
@@ -258,6 +264,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   std::map<NodeId, UnderWay> under_way_;
   std::map<NodeId, Arrival> arrivals_;  // By sender. The IDs of these batches are being looked up.
   std::uint64_t last_arrival_ = 0;
+  std::set<NodeId> unreadable_senders_;  // Their last batch was unreadable, which has been logged.
   std::optional<job::TransferBatch> offered_, taken_;  // Set only during deliver().
   std::map<std::string, Until> fenced_, leases_;       // By queue.
   std::optional<Leaving> leaving_;

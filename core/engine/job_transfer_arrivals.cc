@@ -22,8 +22,17 @@ void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
     at->second.rows = std::move(rows);  // The sender has repeated the batch.
     return;
   }
-  auto transfer = job::read_transfer(wire::Reader(rows.rows).bin(limits::kDurableRowBytes));
-  if (!transfer) return parts_.relay.take_rows(turn, from, rows);
+  auto transfer = read_batch(wire::Reader(rows.rows).bin(limits::kDurableRowBytes));
+  if (!transfer) {
+    if (!rows.rows.empty() && unreadable_senders_.insert(from).second) {
+      turn.note(LogCode::error("job.transfer_unreadable"),
+                "a batch of jobs from node " + where().name_of(from) +
+                    " cannot be read, and is refused: the jobs stay at that node, which sends "
+                    "them again");
+    }
+    return parts_.relay.take_rows(turn, from, rows);
+  }
+  unreadable_senders_.erase(from);
   arrivals_[from] = {std::move(rows), ++last_arrival_};
   const auto screened = [this, from, number = last_arrival_](Turn& later, job::TransferBatch rest) {
     // The sender may have replaced the batch during the lookups.
@@ -53,7 +62,7 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
 
 std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView row) {
   auto transfer = std::exchange(offered_, {});
-  if (!transfer && job::read_transfer(row))
+  if (!transfer && read_batch(row))
     return outbox::Refusal{false, "it accepts one transfer at a time"};
   auto why = transfer ? why_refused(turn, *transfer) : "it cannot read them";
   if (why.empty() && transfer->label.purpose == Purpose::kEvents)
@@ -89,12 +98,6 @@ std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& t
   const job::TransferLabel& label = transfer.label;
   if (parts_.settings.is_retired(self_)) return "it has retired";
   if (!parts_.relay.conditions().room) return "its disk is full";
-  if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::in_workflow) &&
-      !where().takes_workflows(self_))
-    return "one of its hosts runs a release before 0.4, which has no workflows";
-  if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::needs_facts) &&
-      !where().stores_facts(self_))
-    return "one of its hosts runs a release before 0.5, which would ignore options of these jobs";
   // A set takes the jobs of an earlier attempt back before its dissolution begins.
   const bool is_leaving = leaving_ && (!parts_.is_set || dissolves_);
   if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)

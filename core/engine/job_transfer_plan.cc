@@ -83,7 +83,8 @@ void JobTransfer::follow(Turn& turn, const job::QueueSpec& queue) {
   if (!home.node.is_zero())
     parts_.intake.on_home(turn, queue.name, {home.node, home.version, true});
   Aim aim = aim_of(turn, queue, home);
-  auto trouble = awaited(queue, home);
+  const auto batch = check_batch(aim.to);
+  auto trouble = batch ? awaited(queue, home) : batch.error().message;
   auto at = routes_.find(queue.name);
   // Jobs change position here while the target accepts nothing, so the route is rebuilt afterwards.
   const bool reaches = where().takes_jobs(aim.to);

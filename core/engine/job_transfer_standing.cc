@@ -85,14 +85,13 @@ void JobTransfer::aim_mover() {
   const NodeId set = where().is_set(standing_heir()) ? standing_heir() : NodeId{};
   const NodeId to = has_heir() ? leaves_to() : set;
   if (to.is_zero()) return mover_.aim_at({});
-  const bool takes_store = (parts_.is_set || to == set) && where().takes_whole_stores(to);
-  const bool takes_results = has_heir() && leaving_->retires && where().takes_results(to);
+  const bool takes_store = parts_.is_set || to == set;
+  const bool takes_results = has_heir() && leaving_->retires;
   mover_.aim_at({.node = to,
                  .history = takes_results ? Scope::kAll
                             : takes_store ? Scope::kFailures
                                           : Scope::kNothing,
-                 .takes_events = takes_store && to == set,
-                 .stores_facts = where().stores_facts(to),
+                 .takes_events = to == set,
                  .copies_keys = to != set});
 }
 
@@ -205,17 +204,14 @@ bool JobTransfer::send_ids_to_set(Turn& turn) {
   constexpr Millis kAddsWaitForIds{5'000}, kNextIdsAfter{20};
   if (!standing_.jobs_left || !standing_.set_is_there || leaving_ || !owes_ids()) return false;
   const NodeId& set = standing_.owner;
-  if (standing_.ids_record == 0 && (!where().knows_adds(set) || ids_.advance(turn, set, true))) {
+  if (standing_.ids_record == 0 && ids_.advance(turn, set, true)) {
     const StayingIds ids{self_, set, {ids_.unfinished().begin(), ids_.unfinished().end()}};
     static_cast<void>(parts_.where.set_staying_ids(ids.hashes.empty() ? StayingIds{self_} : ids));
     standing_.ids_record = parts_.settings.table().top();
     // The set asks the owners that this node's record names, even if this node owes no work.
     const auto record = where().find_owed_work(self_, set);
-    const auto reads_record = [&](const NodeId& node) { return where().keeps_owed_order(node); };
-    const bool is_read =
-        record && reads_record(set) && std::ranges::all_of(where().hosts_of(set), reads_record);
     for (const AskedOwner& asked : where().asked_owners()) {
-      if (is_read && std::ranges::count(record->asked_owners, asked.owner) > 0) continue;
+      if (record && std::ranges::count(record->asked_owners, asked.owner) > 0) continue;
       const NodeId node = where().successor(asked.owner);
       if (owed_.is_owed() || node == self_ || node == set ||
           std::ranges::count(where().hosts_of(set), node) > 0)

@@ -75,14 +75,14 @@ Result<Headway> JobTransfer::move(const call::MoveQueue& call) {
                                     where().name_of(used) + ": move the queue to " +
                                     where().name_of(used) + " instead");
   }
+  if (auto good = check_batch(call.to); !good && !arrived && !call.force) return fail(good.error());
   Result<void> changed;
   if (!arrived && (call.force || (at_rest && !home.waits))) {
     if (call.to != self_ && where().is_full(call.to))
       return fail(no_room_at(where().name_of(call.to), call.name));
     if (call.to == self_ ? leaving_.has_value() : !where().may_inherit(call.to)) {
-      return Headway{
-          "node " + where().name_of(call.to) + " is offline, is leaving, or runs release 0.1",
-          self_, 0, Move::kNone};
+      return Headway{"node " + where().name_of(call.to) + " is offline or is leaving", self_, 0,
+                     Move::kNone};
     }
     changed = begin_move(*queue, home, call);
   } else if (call.step == Step::kBegin && call.to == self_ && may_undo(home) && !leaving_) {
@@ -275,6 +275,10 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
                                                : "no other node has confirmed its retirement yet";
   if (parts_.relay.conditions().held)
     return "it is in a start-up hold, because its data directory may be a copy";
+  // Any successor could get a second copy of the jobs of an unreadable batch.
+  for (const auto& [to, sent] : under_way_) {
+    if (auto good = check_batch(to); !good) return fail(good.error());
+  }
   auto left = what_is_left();
   if (left.empty() && call.retire) left = awaited_end_of_move(turn, parts_.owner, where(), self_);
   if (left.empty() && !call.retire && leaving_->heir.is_zero()) return "";
@@ -296,8 +300,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   if (left.empty() && !parts_.is_set &&
       waits_.stage(self_, leaving.heir) == OrderWait::Stage::kSending)
     left = "it is recording where its ordered jobs are";
-  if (call.retire && !has_history && where().knows_adds(leaving.heir) &&
-      !ids_.advance(turn, leaving.heir)) {
+  if (call.retire && !has_history && !ids_.advance(turn, leaving.heir)) {
     if (left.empty()) left = "the IDs of its finished jobs are being transferred" + ids_.trouble();
     holding_helps &= !ids_.is_behind();
   }
@@ -318,10 +321,6 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   if (call.step == call::HandOver::Step::kPress) parts_.owner.exporter().revoke_runs(turn);
   if (!left.empty() || !call.retire) return left;
   const auto lost = parts_.owner.exporter().finished(turn).kept;
-  if (lost > 0 && !where().takes_results(leaving.heir) &&
-      !std::exchange(attempt_->has_warned, true))
-    warn_of_dropped_results(turn, lost,
-                            "node " + where().name_of(leaving.heir) + " runs a release before 0.6");
   return parts_.where.retire(leaving.heir, parts_.relay.receipts(), lost).map([] {
     return std::string("it is retiring");
   });
@@ -342,12 +341,11 @@ std::string JobTransfer::what_is_left() const {
   // For a moment after a queue is removed, its jobs are counted in none of the others.
   if (parts_.owner.counts().unfinished > 0) return "jobs are being reassigned to other queues";
   if (parts_.owner.admission().has_large_adds()) return "a large batch of jobs is being stored";
-  if (!parts_.owner.workflows().facts().unshared().empty() && !heir().is_zero() &&
-      where().stores_facts(heir()))
+  if (!parts_.owner.workflows().facts().unshared().empty() && !heir().is_zero())
     return "the stops of workflows are being sent to another node";
   const bool has_outcomes = !parts_.owner.workflows().unclaimed_keys().empty();
   return has_outcomes && !where().other_owners().empty()
-             ? "the outcomes of finished parts are being sent to a node of release 0.4 or later"
+             ? "the outcomes of finished parts are being sent to another node"
              : "";
 }
 

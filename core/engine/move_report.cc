@@ -36,17 +36,11 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
   }
   if (queue.running == 0) return;
   const bool holds_others = departure.state != State::kMoving && departure.state != State::kStalled;
-  auto running = parts.owner->exporter().running_jobs(queue);
+  const auto running = parts.owner->exporter().running_jobs(queue);
   report.stays.push_back(name_running_jobs(running) + " of " + name +
                          (holds_others && queue.length() > 0
                               ? ", and " + waiting + " that will move when the runs have ended"
                               : ""));
-  std::erase_if(running, [](const job::RunningJob& job) { return job.key_hash == 0; });
-  if (running.empty() || queue.spec.cluster || parts.job_transfer->where().knows_adds(report.to))
-    return;
-  report.stays.push_back(
-      "the unique key of each of " + name_running_jobs(running) + " of " + name +
-      ", so a set with a host before release 0.5 accepts a second job with such a key");
 }
 
 // Inboxes belong to this node. The dead letters that are left when nothing moves any more stay too.
@@ -100,13 +94,15 @@ call::MoveReport report_move(const StoreParts& parts) {
     report.stays.push_back(count_of(kept - failures, "failed job") +
                            (mover.target().history != HistoryMover::Scope::kNothing
                                 ? " whose data is damaged"
-                                : ", until all hosts of the set run a release after 0.3"));
+                                : ", which only a replica set would take"));
   }
   add_moving(report, parts.scheduler->homed_here(), "schedules");
   const JobTransfer& transfer = *parts.job_transfer;
   report.id_pages = transfer.ids().full_pages();
   if (report.moving == 0 && (transfer.owes_ids() || !transfer.has_handed_over(report.to)))
     add_moving(report, 1, "its queues and the IDs of its jobs" + transfer.ids().trouble());
+  if (const auto good = transfer.check_batch(report.to); !good && report.moving > 0)
+    report.awaited = "its work: " + good.error().message;
 
   report.awaited = fit_text(report.awaited, limits::kErrorBytes);
   if (const auto most = call::MoveReport::kMostLines; report.stays.size() > most) {

@@ -2,7 +2,6 @@
 
 #include "core/base/random_id.h"
 #include "core/base/words.h"
-#include "core/context/node_advert.h"
 #include "core/settings/retirement_record.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
@@ -125,21 +124,18 @@ std::vector<NodeId> PlacementTable::other_owners() const {
     if (!member.about().has_store || id == self_ ||
         all.contains(std::string(kStoreNames) + id.hex()))
       continue;
-    const auto advert = decode_advert(members_.advert(id));
-    if (advert && supports(advert->level(), Feature::kWorkflows)) owners.push_back(id);
+    if (!members_.advert(id).empty()) owners.push_back(id);
   }
   return owners;
 }
 
 bool PlacementTable::may_inherit(const NodeId& node) const {
-  if (node == self_ || !takes_jobs(node)) return false;
-  const auto advert = decode_advert(members_.advert(node));
-  return advert && supports(advert->level(), Feature::kJobTransfer) && !is_leaving(node);
+  return node != self_ && takes_jobs(node) && !members_.advert(node).empty() && !is_leaving(node);
 }
 
 // A set goes on with its dissolution after a failover.
 bool PlacementTable::is_leaving(const NodeId& node) const {
-  if (is_set(node) && has_begun_to_leave(node) && takes_whole_stores(node)) return true;
+  if (is_set(node) && has_begun_to_leave(node)) return true;
   const auto* member = members_.find(node);
   return member != nullptr &&
          read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") == member->life->incarnation;
@@ -160,15 +156,6 @@ std::vector<NodeId> PlacementTable::hosts_of(const NodeId& set) const {
     if (owners_.role(member.id()).hosts == set) hosts.push_back(member.id());
   }
   return hosts;
-}
-
-bool PlacementTable::may_support(const NodeId& node, Feature feature) const {
-  const auto lacks_feature = [&](const NodeId& one) {
-    const auto bytes = members_.advert(one);
-    const auto advert = decode_advert(bytes);
-    return !bytes.empty() && advert && is_known_to_lack(advert->level(), feature);
-  };
-  return !lacks_feature(node) && std::ranges::none_of(hosts_of(node), lacks_feature);
 }
 
 NodeId PlacementTable::used_by(const NodeId& node) const {

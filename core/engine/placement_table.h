@@ -162,18 +162,6 @@ class PlacementTable final {
   std::uint64_t heir_version(const NodeId& node) const;  // It grows with each hand-over.
   bool is_set(const NodeId& node) const { return owners_.is_set(node); }
   std::vector<NodeId> hosts_of(const NodeId& set) const;
-  // False if the node, or a host at which it may run next, is known to lack the feature.
-  bool takes_whole_stores(const NodeId& node) const {
-    return may_support(node, Feature::kStoreMoves);
-  }
-  bool takes_workflows(const NodeId& node) const { return may_support(node, Feature::kWorkflows); }
-  bool stores_facts(const NodeId& node) const { return may_support(node, Feature::kStoredStops); }
-  bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
-  bool keeps_owed_order(const NodeId& node) const { return may_support(node, Feature::kOwedWork); }
-  bool takes_results(const NodeId& node) const { return may_support(node, Feature::kMovedHistory); }
-  bool obeys_unique_after(const NodeId& node) const {
-    return may_support(node, Feature::kUniqueAfter);
-  }
   NodeId last_heir(const NodeId& node) const;  // The target of its last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
@@ -215,7 +203,6 @@ class PlacementTable final {
   bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
 
  private:
-  bool may_support(const NodeId& node, Feature feature) const;
   ParamSet read(std::string_view kind, const std::string& name) const;
   Result<void> write(std::string_view kind, const std::string& name, const ParamSet& value);
   Result<void> replace(const std::string& record, const std::optional<Bytes>& value);

@@ -6,7 +6,6 @@
 #include "core/engine/backlog_service.h"
 #include "core/settings/retirement_record.h"
 #include "core/wire/kinds.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace {
 namespace {
@@ -19,8 +18,7 @@ constexpr Millis kLookInRecordsFor{60'000};
 constexpr std::size_t kMostReplacedStores = 8;
 
 void tell(NodeContext& node, const MemberRecord& live, const ReplacedStore& offline) {
-  if (live.id() == node.config.id || !supports(node.level_of(live.id()), Feature::kReplacedStores))
-    return;
+  if (live.id() == node.config.id || !node.has_advert(live.id())) return;
   Bytes message;
   encode(message, offline);
   node.turn.send(live.id(), wire::Lane::kControl, std::move(message));

@@ -100,9 +100,7 @@ bool ScheduleService::has_consumer(const std::string& topic) const {
 void ScheduleService::follow_member(const NodeId& member, bool restarted) {
   if (member == node_.config.id) return;
   if (restarted) parts_.scheduler->set_there(member, false);
-  parts_.scheduler->set_there(member,
-                              parts_.job_transfer->where().is_there(member) &&
-                                  !is_known_to_lack(node_.level_of(member), Feature::kSchedules));
+  parts_.scheduler->set_there(member, parts_.job_transfer->where().is_there(member));
 }
 
 void ScheduleService::stop_anywhere(const JobId& job) {

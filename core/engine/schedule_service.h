@@ -20,7 +20,7 @@ class ScheduleService final : public Service {
   // See StorePort.
   bool is_schedule_id(const JobId& id) const;
 
-  // Call when a member joins, returns, leaves, retires, or reports its release.
+  // Call when a member joins, returns, leaves or retires.
   void follow_member(const NodeId& member, bool restarted = false);
   // Once a turn, after the durable events and before jobs are dispatched.
   void end_turn();

@@ -196,11 +196,10 @@ void StoreEngine::on_restarted(const MemberRestarted& restart) {
 void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   const auto& known = *node_.membership.find(member);
   const auto& about = known.about();
-  schedules_.follow_member(member);
   if (advert.role != OwnerRole{}) parts_.job_transfer->reconsider();
   parts_.owner->consumers().set_consumers(
       turn_, member, known.life->incarnation, advert.consumers,
-      {about.name, about.tags, advert.cores, advert.level(), node_.membership.is_leaf(member)});
+      {about.name, about.tags, advert.cores, node_.membership.is_leaf(member)});
   parts_.owner->notifier().set_listening(member, advert.hears_jobs);
   if (about.has_store) workflows_.on_member(member, false);
   if (about.has_store) expect_durables(parts_.settings, turn_.mono, member, advert);

@@ -14,7 +14,7 @@ constexpr Millis kPauseAfterTrouble{1'000};
 void StoreMover::aim_at(const Target& target) {
   if (std::exchange(target_, target) == target) return;
   restart_keys();
-  history_.aim_at({target.node, target.history, target.stores_facts});
+  history_.aim_at({target.node, target.history});
   trouble_.clear();
   look_at_ = {};
   if (events_.empty()) relay_.keep_events();

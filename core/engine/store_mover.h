@@ -25,7 +25,6 @@ class StoreMover final {
     NodeId node{};  // Zero if nothing is to move.
     HistoryMover::Scope history = HistoryMover::Scope::kNothing;
     bool takes_events = false;
-    bool stores_facts = true;
     bool copies_keys = false;  // This store goes on taking adds, so it keeps its keys too.
 
     bool operator==(const Target&) const = default;

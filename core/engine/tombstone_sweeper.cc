@@ -5,7 +5,7 @@
 namespace headrace {
 namespace {
 
-// Release 0.2 never answers. The tombstones of its jobs expire after the longest default retention.
+// If a node does not answer, the tombstones of its jobs expire after the longest default retention.
 constexpr Millis kKeptWithoutAnswer = job::Retention{}.other_age;
 
 }  // namespace

@@ -1,8 +1,8 @@
 #include "core/engine/transfer_service.h"
 
+#include "core/call/retired_error.h"
 #include "core/context/owner_name.h"
 #include "core/store/meta.h"
-#include "core/wire/released_errors.h"
 
 namespace headrace {
 namespace {
@@ -30,13 +30,6 @@ Result<void> TransferService::open(const Snapshot& store) {
     follow_used_set();  // The adds that have waited for a set come in the turn in which it ends.
     return parts_.job_transfer->inquiries().inquire(jobs, about_ids);
   });
-  parts_.owner->admission().ask_about_copies_by([this] {
-    const PlacementTable& where = parts_.job_transfer->where();
-    return std::ranges::all_of(where.other_owners(), [&](const NodeId& one) {
-      // An owner of unknown level may be an offline home that would drop the copy.
-      return supports(node_.level_of(one), Feature::kUniqueAfter) && where.obeys_unique_after(one);
-    });
-  });
   return parts_.job_transfer->open(turn_, store);
 }
 
@@ -56,18 +49,13 @@ OwedWorkRecord::Situation TransferService::situation() const {
   if (config.replicas == nullptr || now.owner == config.id ||
       parts_.job_transfer->has_handed_over(now.owner))
     return now;
-  // The replica knows the hosts before their adverts do. It also exists before the set is active,
-  // when the option `owner` may already lead to the set.
+  // The replica exists before the set is active, when the option `owner` may already lead there.
   const call::ReplicaView view = config.replicas->view();
-  if (view.set.is_zero() || view.set != now.owner) return now;
-  now.hosted = view.set;
-  now.has_older_host = std::ranges::any_of(view.hosts, [this](const auto& host) {
-    return is_known_to_lack(node_.level_of(host.id), Feature::kOwedWork);
-  });
+  if (!view.set.is_zero() && view.set == now.owner) now.hosted = view.set;
   return now;
 }
 
-Error TransferService::has_retired() const { return wire::retired_error(node_.config.name); }
+Error TransferService::has_retired() const { return call::retired_error(node_.config.name); }
 
 void TransferService::report_retired_set() {
   ReplicaPort* replicas = node_.config.replicas;

@@ -161,6 +161,7 @@ void Line::read_ahead(Turn& turn) {
 }
 
 BytesView Line::row(Number number) const {
+  if (number == unreadable_ && has_unreadable_row()) return {};
   auto at = hand_.begin();
   if (at != hand_.end() && at->last < number)
     at = std::ranges::lower_bound(hand_, number, {}, &Chunk::last);
@@ -251,6 +252,11 @@ void Line::shed(Turn& turn) {
       advance(turn, head_.done + 1);
       continue;
     }
+    if (!chunk.readable() && name_.name == kTransfers && chunk.last > head_.drop_to) {
+      unreadable_ = chunk.last;
+      shedding_ = false;
+      return turn.found_damage();
+    }
     const char* why = !chunk.readable() ? "lost to damage in the store"
                       : head_.done < head_.drop_to
                           ? "dropped by an operator, or because the registration was removed"
@@ -340,6 +346,7 @@ void Line::set_generation(Turn& turn, std::uint64_t generation) {
 }
 
 std::string Line::why() const {
+  if (has_unreadable_row()) return "its stored row cannot be read";
   if (head_.paused)
     return options_.freeze && head_.counts.dead > 0 ? "frozen after a DEAD event" : "paused";
   if (bound_ <= head_.done) return bound_for_;

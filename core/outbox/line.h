@@ -34,6 +34,11 @@ class Line {
   std::uint64_t drop(Turn& turn);           // Drops all pending rows, and ends a replay.
   void part_with(Turn& turn, Number last);  // Another line has taken the rows up to `last`.
 
+  // For kTransfers. An unreadable row is neither sent, passed nor erased until drop() is called.
+  // The line finds a damaged row itself, but cannot judge the content of an intact row.
+  void hold_unreadable_row() { unreadable_ = head_.tail; }
+  bool has_unreadable_row() const { return unreadable_ > std::max(head_.done, head_.drop_to); }
+
   // Sets the registration's generation. A newer generation drops the old rows and ends a pause.
   void set_generation(Turn& turn, std::uint64_t generation);
 
@@ -135,6 +140,7 @@ class Line {
   bool reading_ = false, shedding_ = false;
   MonoTime read_at_{};  // When to retry a failed read.
   std::string unread_;  // The error of that read.
+  Number unreadable_ = 0;
 
   bool changed_ = false, woken_ = false;
   std::optional<std::multimap<MonoTime, Line*>::iterator> timer_;

@@ -26,7 +26,7 @@ inline constexpr Number kLastNumber = limits::kWindowCount;
 // numbered from here on, which is above every other row, and is still exact in JSON.
 inline constexpr Number kAdoptedRows = 1'000'000'000'000'000;
 
-// The name of a job transfer stream. No registration can have the name, and operators never see it.
+// The name of a job transfer stream. No registration can have the name, and no list shows it.
 inline constexpr const char* kTransfers = "/jobs";
 
 struct LineName {

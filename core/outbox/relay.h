@@ -95,6 +95,7 @@ class Relay final : private Marks::Taker {
   // Reads the next events of a stalled stream, or else the next DEAD events. Returns false if there
   // are none. `packed` gets no bytes if the read has found nothing.
   bool pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed);
+  static bool can_read_events(BytesView events);
   // After send_events(), call part_with_events() if the other store took them, or keep_events().
   void send_events(BytesView events);
   void part_with_events(Turn& turn, BytesView events);
@@ -169,6 +170,7 @@ class Relay final : private Marks::Taker {
   // relay_operations.cc
   DestinationInfo info_of(const Line& line, MonoTime now) const;
   std::vector<Line*> named(const std::string& destination) const;
+  std::uint64_t drop_unreadable_transfers(Turn& turn);
   void begin_pass(Line::Counted done);
   void end_passes(Turn& turn);
 

@@ -141,6 +141,12 @@ Stream* Relay::find_stream(const NodeId& node, const std::string& name) const {
   return at != streams_.end() ? at->second.get() : nullptr;
 }
 
+bool Relay::can_read_events(BytesView events) {
+  MovedRows moved;
+  std::vector<ArchivedRow> rows;
+  return read_moved_rows(events, moved, rows);
+}
+
 void Relay::send_events(BytesView events) {
   MovedRows moved;
   Stream* stream = call::from_bytes(events, moved) ? find_stream(moved.node, moved.name) : nullptr;

@@ -97,6 +97,8 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
   using How = call::ChangeOutbox::How;
   if (call.how == How::kRelayOnce) return begin_pass(std::move(done));
   if (call.how == How::kForward) return forward(turn, call, std::move(done));
+  if (call.how == How::kDrop && call.destination == kTransfers)
+    return done(turn, drop_unreadable_transfers(turn));
   const auto lines = named(call.destination);
   if (lines.empty() && !call.destination.empty())
     return done(turn, fail(no_such_destination(call.destination, config_.name)));
@@ -116,6 +118,15 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
     counted(turn, 1);
   }
   counted(turn, 0);
+}
+
+// A readable batch stays, because only its receiver can tell where the jobs belong.
+std::uint64_t Relay::drop_unreadable_transfers(Turn& turn) {
+  std::uint64_t count = 0;
+  for (const auto& [to, stream] : streams_) {
+    if (stream->has_unreadable_row()) count += stream->drop(turn);
+  }
+  return count;
 }
 
 // `call.destination` is the name of one of this node's own registrations.

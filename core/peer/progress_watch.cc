@@ -246,7 +246,7 @@ void ProgressWatch::read_key_holder(const std::string& schedule,
   const PlacementTable& where = store_->job_transfer->where();
   const NodeId home = where.home(store_->owner->queues().of(spec->topic, spec->queue).name).node;
   const auto forget = [this, schedule](const auto&...) { skipped_for_[schedule].info.reset(); };
-  if (!where.is_there(home) || !where.knows_adds(home)) return forget();
+  if (!where.is_there(home)) return forget();
   const auto key = spec->unique.empty() ? std::string(schedule::kTag) + schedule : spec->unique;
   const auto use = [this, schedule, forget](const Answer& answer) {
     call::FindAdds::Found found;

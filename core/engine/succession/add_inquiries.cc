@@ -30,13 +30,8 @@ void AddInquiries::begin(const Now& now, const NodeId& owner) {
 }
 
 // The duty lasts only by prolong().
-void AddInquiries::ask_about_own_keys(Turn& turn, const NodeId& successor,
+void AddInquiries::ask_about_own_keys(const Now& now, const NodeId& successor,
                                       std::uint64_t heir_version) {
-  if (!where_.knows_adds(successor)) {
-    if (too_old_.insert(successor).second)
-      warn_of_duplicates(turn, where_.name_of(successor), "runs a release before 0.5");
-    return;
-  }
   Source& source = sources_[successor];
   // The running duty covers more, and must not be cut short.
   const bool is_running = source.asked_until != MonoTime::min();
@@ -44,15 +39,14 @@ void AddInquiries::ask_about_own_keys(Turn& turn, const NodeId& successor,
   // Earlier keys may have moved on to the successor's heir, but a lost heir must not delay each run.
   const bool follows_heir = is_running && where_.is_there(where_.last_heir(successor));
   source.heir_version = follows_heir ? std::min(source.heir_version, heir_version) : heir_version;
-  source.asked_until = turn.mono;
+  source.asked_until = now.mono;
   source.keyless_at = MonoTime::min();
   source.has_own_jobs = true;
   static_cast<void>(where_.set_asked({successor, true, source.heir_version}, true));
 }
 
 bool AddInquiries::can_answer(const NodeId& owner) const {
-  return owner != self_ && !where_.is_retired(owner) && !where_.is_retired(self_) &&
-         where_.knows_adds(owner);
+  return owner != self_ && !where_.is_retired(owner) && !where_.is_retired(self_);
 }
 
 // An offline heir is left out, because the record may be older than this node's hand-over.

@@ -40,8 +40,8 @@ class AddInquiries final {
   // From now on, adds ask `owner` or its successor.
   void begin(const Now& now, const NodeId& owner);
   // This node has handed over jobs that hold unique keys.
-  void on_keys_handed_over(Turn& turn, const NodeId& successor) {
-    ask_about_own_keys(turn, successor, where_.heir_version(self_));
+  void on_keys_handed_over(const Now& now, const NodeId& successor) {
+    ask_about_own_keys(now, successor, where_.heir_version(self_));
   }
   bool is_active() const { return !sources_.empty() || has_other_duties(); }
   // Implements job::JobAdmission::Inquire.
@@ -78,7 +78,7 @@ class AddInquiries final {
     return places_.has_keys() || !owing_.all().empty() || !owing_.asked_owners().empty();
   }
   std::map<NodeId, Item> questions_about(const call::FindAdds::Question& question) const;
-  void ask_about_own_keys(Turn& turn, const NodeId& successor, std::uint64_t heir_version);
+  void ask_about_own_keys(const Now& now, const NodeId& successor, std::uint64_t heir_version);
   std::vector<NodeId> heirs_with_keys(const NodeId& owner) const;
   void warn_of_offline_heirs(Turn& turn, const NodeId& owner, Source& source);
   void pass_duty_on(Turn& turn, const NodeId& owner, Source& source);
@@ -100,7 +100,6 @@ class AddInquiries final {
   std::map<NodeId, Source> sources_;  // An entry stays while its question is open.
   // The new jobs that have a unique key and are not admitted yet, by that key.
   std::multimap<std::string, std::pair<std::weak_ptr<job::Inquiry>, std::size_t>> by_key_;
-  std::set<NodeId> too_old_;  // The successors that have been reported as unable to answer.
   MonoTime review_at_ = kNever, prune_at_{};
 };
 

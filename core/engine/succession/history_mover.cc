@@ -7,11 +7,6 @@
 
 namespace headrace {
 
-void warn_of_dropped_results(Turn& turn, std::uint64_t jobs, const std::string& why) {
-  turn.note(LogCode::warning("job.results_dropped"),
-            "retiring loses " + count_of(jobs, "finished job") + ", because " + why);
-}
-
 void HistoryMover::aim_at(const Target& target) {
   if (move_->target == target) return;
   move_ = std::make_shared<Move>(Move{target});
@@ -59,9 +54,10 @@ void HistoryMover::measure(Turn& turn, const Packed& packed) {
       const auto cut = std::exchange(move->sizes, {}).cut_to(*move->room);
       move->results_after = cut.after;
       if (cut.dropped > 0) {
-        warn_of_dropped_results(later, cut.dropped,
-                                "node " + where_.name_of(move->target.node) +
-                                    " has disk space only for the newer results");
+        later.note(LogCode::warning("job.results_dropped"),
+                   "retiring loses " + count_of(cut.dropped, "finished job") + ", because node " +
+                       where_.name_of(move->target.node) +
+                       " has disk space only for the newer results");
       }
     }
     packed(later, job::TransferSelection{});
@@ -80,12 +76,6 @@ void HistoryMover::pack(Turn& turn, const Packed& packed) {
     // The batch was packed for an earlier target.
     if (move != move_) return packed(later, job::TransferSelection{});
     if (!packing) return packed(later, std::move(packing));
-    const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
-    if (!move->target.stores_facts && std::ranges::any_of(packing->jobs, needs_facts)) {
-      return packed(later, fail(Code::kUnreachable,
-                                "failed jobs have options of release 0.5; upgrade the node that "
-                                "takes them"));
-    }
     move->pass_from = packing->end;
     for (const job::PackedJob& one : packing->jobs) {
       owner_.exporter().on_finished_sent(*one.job);

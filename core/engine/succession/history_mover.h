@@ -20,16 +20,12 @@
 
 namespace headrace {
 
-// `why` continues the word "because".
-void warn_of_dropped_results(Turn& turn, std::uint64_t jobs, const std::string& why);
-
 class HistoryMover final {
  public:
   enum class Scope : std::uint8_t { kNothing, kFailures, kAll };
   struct Target {
     NodeId node{};
     Scope scope = Scope::kNothing;
-    bool stores_facts = true;
 
     bool operator==(const Target&) const = default;
   };

@@ -24,7 +24,7 @@ bool wait_for_one_group(const OrderWait& one, const OrderWait& other) {
 // --- Beginning a wait.
 
 Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
-  if (is_obsolete(self_, where_.successor(owner))) return {};
+  if (is_void(self_, where_.successor(owner))) return {};
   return where_.set_wait({self_, owner, stage});
 }
 
@@ -47,7 +47,7 @@ bool OrderWaits::prepare_sending(Turn& turn, const job::QueueSpec& queue, const 
     if (is_first) warn_of_overtaking(turn, why);
     return true;
   };
-  if (is_obsolete(self_, to)) return go_on_with_warning("a node before release 0.4 takes part");
+  if (is_void(self_, to)) return go_on_with_warning("one of the two nodes was forgotten");
   if (is_first && may_cross(queue, to))
     warn_of_overtaking(turn, "this node and node " + where_.name_of(to) + " wait for each other");
   const auto known = extend_wait(turn, to, {queue.name});
@@ -117,10 +117,9 @@ NodeId OrderWaits::precedes(const NodeId& heir) const {
   return {};
 }
 
-// Both IDs are results of successor(). A node of release 0.3 would never end a wait.
-bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
-  return at == owner || where_.is_retired(at) || where_.is_retired(owner) ||
-         !where_.takes_whole_stores(at) || !where_.takes_whole_stores(owner);
+// Both IDs are results of successor().
+bool OrderWaits::is_void(const NodeId& at, const NodeId& owner) const {
+  return at == owner || where_.is_retired(at) || where_.is_retired(owner);
 }
 
 // A record that cannot be written now is written at a later review.
@@ -132,11 +131,10 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
   for (OrderWait& wait : where_.waits()) {
     const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
     if (at != self_ && owner != self_) continue;
-    if (is_obsolete(at, owner)) {
+    if (is_void(at, owner)) {
       const bool has_waited = at == self_ && before.contains({wait.at, wait.owner});
       if (has_waited && owner != self_ && !where_.is_retired(self_)) {
-        warn_of_overtaking(turn, "node " + where_.name_of(owner) +
-                                     " was forgotten, or a node of release 0.3 takes part");
+        warn_of_overtaking(turn, "node " + where_.name_of(owner) + " was forgotten");
       }
       if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
       continue;
@@ -162,7 +160,7 @@ void OrderWaits::follow_moved_jobs(const Now& now, const NodeId& used_owner) {
     if (wait.moved_to.is_zero() || where_.successor(wait.at) != self_ || wait.owner == used_owner)
       continue;
     const NodeId to = where_.successor(wait.moved_to);
-    if (to == where_.successor(wait.owner) || is_obsolete(self_, to)) continue;
+    if (to == where_.successor(wait.owner) || is_void(self_, to)) continue;
     if (extend_wait(now, to, wait.queues).value_or(false)) static_cast<void>(where_.end_wait(wait));
   }
 }

@@ -75,7 +75,7 @@ class OrderWaits final {
     std::optional<Bounds> below{};  // Nobody waits for the jobs from these numbers on.
   };
 
-  bool is_obsolete(const NodeId& at, const NodeId& owner) const;
+  bool is_void(const NodeId& at, const NodeId& owner) const;
   bool may_cross(const job::QueueSpec& queue, const NodeId& to) const;
   Result<bool> extend_wait(const Now& now, const NodeId& to,
                            const std::vector<std::string>& queues);

@@ -11,8 +11,7 @@ bool OwedWorkRecord::follow(const Situation& situation) {
 // The jobs of an owing host go ahead, so none of the host's earlier jobs may be in the set already.
 bool OwedWorkRecord::may_owe() const {
   const NodeId& set = situation_.hosted;
-  return !situation_.has_older_host && where_.keeps_owed_order(set) &&
-         where_.last_heir(self_) != set && !where_.find_wait(self_, set);
+  return where_.last_heir(self_) != set && !where_.find_wait(self_, set);
 }
 
 bool OwedWorkRecord::must_declare() const {

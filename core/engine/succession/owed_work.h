@@ -18,7 +18,6 @@ class OwedWorkRecord final {
     NodeId hosted{};  // The set of which this node has a replica, or zero.
     NodeId owner{};   // The node that stores new jobs, which may be this node. Zero if unknown.
     bool names_other_owner = false;  // The option `owner` names something else than `hosted`.
-    bool has_older_host = false;     // Known until the first hand-over is over.
 
     bool operator==(const Situation&) const = default;
   };

@@ -33,12 +33,9 @@ MonoTime OwingHosts::plan(Turn& turn) {
     if (owes && !awaited.given_up.contains(work.host))
       hosts_.push_back({work.host, true, std::move(work.queues)});
   }
-  // A host of an older release declares nothing, and holds back the adds of its own callers.
-  const auto stays_silent = [&](const NodeId& host) {
-    return where_.is_retired(host) || !where_.keeps_owed_order(host);
-  };
-  std::erase_if(awaited.undeclared, stays_silent);
-  std::erase_if(awaited.given_up, stays_silent);
+  const auto is_retired = [&](const NodeId& host) { return where_.is_retired(host); };
+  std::erase_if(awaited.undeclared, is_retired);
+  std::erase_if(awaited.given_up, is_retired);
   for (const NodeId& host : awaited.undeclared) hosts_.push_back({host});
   store(turn, std::move(awaited));
 

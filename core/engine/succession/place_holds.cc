@@ -64,8 +64,7 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
   for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {
     if (find_run(hold, run.number) != nullptr) continue;
     // Such a run takes no place, and has no unique key that the other owner would ask about.
-    if (!run.limited && (run.key_hash == 0 || queue.spec.cluster || !where_.knows_adds(at)))
-      continue;
+    if (!run.limited && (run.key_hash == 0 || queue.spec.cluster)) continue;
     hold.runs.insert(std::ranges::lower_bound(hold.runs, run.number, {}, &Hold::Run::job),
                      {run.number, run.grouped, run.group, run.lends, run.key_hash});
   }
@@ -73,7 +72,7 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
   Own& own = own_[name];
   if (hold.runs.size() > held) {
     if (queue.spec.cluster || hold.runs.size() > limits::kParcelJobs || !where_.may_inherit(at) ||
-        !where_.takes_whole_stores(at) || !write(own, std::move(hold)))
+        !write(own, std::move(hold)))
       return false;
     own.records = settings_.table().top();
     own.shared = false;

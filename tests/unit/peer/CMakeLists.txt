@@ -8,6 +8,7 @@ headrace_test(unit_peer REGULAR_CASES LABELS cpu ci COST 130
           activity_test.cc set_moves_test.cc set_routing_test.cc
           succession/set_dissolution_test.cc succession/hand_over_order_test.cc succession/known_adds_test.cc
           succession/owed_work_test.cc succession/retirement_test.cc
+          succession/unreadable_batch_test.cc
           worker_role_test.cc workflow_test.cc recovery/lost_stores_test.cc
           quick_jobs_test.cc lookup_test.cc progress_test.cc set_operations_test.cc
           recovery/forgotten_worker_test.cc recovery/slow_link_test.cc limited_places_test.cc

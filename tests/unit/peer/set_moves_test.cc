@@ -26,10 +26,10 @@ NewJob job_with_unique_key(const std::string& topic, const std::string& key) {
 
 }  // namespace
 
-TEST_CASE("With a host of release 0.5, a host's adds wait for its earlier jobs") {
+TEST_CASE("A host's adds wait for its earlier jobs while durable events must follow those jobs") {
   SetWorld w;
-  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 5; });
-  w.advance(Millis{3000});
+  offline_reader(w);
+  w.call_at(w.host, durable_publish()).value();
   auto ids = w.add_jobs(5);
   w.pass_transfers(0);
   w.create();
@@ -105,23 +105,6 @@ TEST_CASE("A run at a host counts for the concurrency in the set, until the host
   CHECK(worker.started.size() == 1);
   CHECK(w.until([&] { return worker.started.size() == 2; }));
   CHECK(w.set->peer->store()->job_transfer->where().holds().empty());
-}
-
-TEST_CASE("With a host of release 0.3, ordered jobs stay behind a run, and failed jobs stay") {
-  SetWorld w;
-  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 3; });
-  auto& worker = w.worker(4);
-  w.add_jobs(1);
-  JobEnd end;
-  end.kind = JobEnd::Kind::kGiveUp;
-  w.finish(worker, 0, end);
-  auto ids = w.add_jobs(2, job_of_key("long"));
-  w.start();
-  w.advance(Millis{5000});
-  CHECK(w.unfinished(*w.set) == 0);
-  CHECK_THAT(w.report(w.host).stays.at(0), Catch::Contains("1 waiting job that will move"));
-  CHECK_THAT(w.report(w.host).stays.at(1), Catch::Contains("1 failed job, until all hosts"));
-  CHECK(w.run(worker, 2, 1) == ids);
 }
 
 TEST_CASE("Failed jobs and unique keys move to the set once, also through a restart of the host") {
@@ -230,18 +213,6 @@ TEST_CASE("A paused stream stays at its host, and does not pause the stream of t
   CHECK(w.until([&] { return w.destination(*w.set, "audit").pending == 2; }));
 }
 
-TEST_CASE("A host reports the unique key that a set with an older host does not heed") {
-  SetWorld w;
-  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 4; });
-  auto& worker = w.worker();
-  const JobId id = w.add_at(w.host, job_with_unique_key("work", "once"));
-  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
-  w.start();
-  const auto stays = w.report(w.host).stays;
-  REQUIRE(stays.size() == 2);
-  CHECK_THAT(stays[1], Catch::Contains(id.hex()) && Catch::Contains("accepts a second job"));
-}
-
 TEST_CASE("Each unique key counts in the progress of a move, and the keys of all queues arrive") {
   SetWorld w;
   w.TravelWorld::set({{"topics", "mail"}}, "mail");
@@ -269,10 +240,8 @@ TEST_CASE("A set keeps its unique keys while its dissolution is stalled, and cop
   CHECK(w.add_at(w.other, job_with_unique_key("work", "7")) == holders[7]);
 }
 
-TEST_CASE("A dissolved set leaves its failed jobs to a successor that supports them") {
+TEST_CASE("A dissolved set leaves its failed jobs to its successor") {
   SetWorld w;
-  const bool supports = GENERATE(true, false);
-  if (!supports) w.reopen(w.host, [](PeerConfig& config) { config.advertised_level = 3; });
   w.start();
   auto& worker = w.worker();
   const JobId failed = w.add_at(w.host);
@@ -282,8 +251,8 @@ TEST_CASE("A dissolved set leaves its failed jobs to a successor that supports t
   w.finish(worker, 0, end);
   REQUIRE(w.dissolve_until([] { return false; }));
   w.advance(Millis{1000});
-  REQUIRE(w.count(JobState::kGivenUp) == (supports ? 1U : 0U));
-  if (supports) CHECK(w.info(failed).owner == w.host.id());
+  REQUIRE(w.count(JobState::kGivenUp) == 1);
+  CHECK(w.info(failed).owner == w.host.id());
 }
 
 TEST_CASE("A failed job that returns to the set before its batch is acknowledged is kept") {

@@ -159,19 +159,16 @@ TEST_CASE("A cluster queue keeps its order through a hand-over while its home is
   CHECK(SplitKey::warnings(w.other) == 0);
 }
 
-TEST_CASE("A node waits for a successor of release 0.4, and warns of an older successor") {
+TEST_CASE("A node waits for its successor without a warning") {
   SetWorld w;
-  const ProtocolLevel level = GENERATE(3U, 4U);
-  w.reopen(w.other, [&](PeerConfig& config) { config.advertised_level = level; });
-  w.advance(Millis{3000});
   w.add_at(w.host, job_of_key("account"));
   w.hand_over(w.host);
   w.add_at(w.host, job_of_key("account"));
   auto& worker = w.worker(4);
   w.advance(Millis{5000});
-  CHECK(worker.started.size() == (level == 4 ? 1U : 2U));
+  CHECK(worker.started.size() == 1);
   CHECK(w.run(worker, 2).size() == 2);
-  CHECK(SplitKey::warnings(w.host) == (level == 4 ? 0 : 1));
+  CHECK(SplitKey::warnings(w.host) == 0);
 }
 
 }  // namespace

@@ -232,16 +232,14 @@ TEST_CASE("After a failed dissolution, a set asks for as long as the successor h
   CHECK(w.set->peer->store()->job_transfer->where().asked_owners().empty());
 }
 
-TEST_CASE_METHOD(DissolvedSet, "A new set asks the successor, unless a host runs release 0.5") {
-  const bool has_old_host = GENERATE(false, true);
+TEST_CASE_METHOD(DissolvedSet, "A new set asks the successor of its hosts' earlier set") {
   TestPeer& third = node(true);
-  if (has_old_host) reopen(third, [](PeerConfig& config) { config.advertised_level = 5; });
   third.peer->set_hosted(now, HostedSet{NodeId::from_halves(7, 8), "next"});
   advance(Millis{3000});
   TestPeer& next = create_set({NodeId::from_halves(7, 8), "next"}, {&other, &third});
   advance(Millis{10'000});
-  CHECK(warns_of_duplicates(other) == has_old_host);
-  if (!has_old_host) add_at(other, job_under_id(2));
+  CHECK(!warns_of_duplicates(other));
+  add_at(other, job_under_id(2));
   CHECK(unfinished(next) == 0);
 }
 

@@ -82,14 +82,6 @@ TEST_CASE_METHOD(Retirement, "A successor without room gets the failures and the
     CHECK((at_successor(ids[i]).value_or(JobInfo{}).owner == other.id()) == (i >= 3));
 }
 
-TEST_CASE_METHOD(Retirement, "A retirement beside release 0.5 warns that the results are lost") {
-  reopen(other, [](PeerConfig& config) { config.advertised_level = 5; });
-  advance(Millis{3000});
-  succeed("small");
-  hand_over(true);
-  CHECK(has_warned("retiring loses 1 finished job, because node node-2 runs a release before 0.6"));
-}
-
 TEST_CASE_METHOD(Retirement, "A hand-over without a retirement leaves the results where they are") {
   const JobId id = succeed("small");
   hand_over(false);
