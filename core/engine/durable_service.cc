@@ -14,6 +14,8 @@
 namespace headrace {
 namespace {
 
+constexpr Millis kWaitForSilentStore{10'000};  // Membership usually declares it dead sooner.
+
 std::string durable_record(const NodeId& node, const std::string& name) {
   return durable_records_of(node) + name;
 }
@@ -93,6 +95,7 @@ void DurableService::end_turn() {
     parts_.records.deliver();
   }
   follow_conditions();
+  answer_declarations();
   // The first call waits until the registrations are known, unless its deadline has passed.
   WaitingCalls& waiting = parts_.waiting;
   if (!waiting.any(Awaits::kRoutes)) return;
@@ -173,15 +176,29 @@ void DurableService::make_change(Ticket ticket, const call::Declare& call) {
   const DurableRecord record{
       call.record.wanted, call.record.options, node_.config.name,
       std::max<std::uint64_t>(parts_.relay->inbox(call.name).head().generation, 1)};
-  if (before == nullptr || call::to_body(before->record) != call::to_body(record)) {
-    const auto made =
-        settings_.change(durable_record(node_.config.id, call.name), call::to_body(record),
-                         random_id<wire::ChangeId>(node_.random));
-    if (!made) return router_.close_call(ticket, fail(made.error()));
-    if (before == nullptr || before->record.wanted.count != record.wanted.count)
-      parts_.relay->inbox(call.name).count_anew(turn_);
+  if (before != nullptr && call::to_body(before->record) == call::to_body(record))
+    return router_.close_call(ticket, Nothing{}, settings_.stored(turn_));
+  const auto made =
+      settings_.change(durable_record(node_.config.id, call.name), call::to_body(record),
+                       random_id<wire::ChangeId>(node_.random));
+  if (!made) return router_.close_call(ticket, fail(made.error()));
+  if (before == nullptr || before->record.wanted.count != record.wanted.count)
+    parts_.relay->inbox(call.name).count_anew(turn_);
+  pending_calls_.set_deadline(ticket, kNever);
+  declarations_.push_back({ticket, made->counter, turn_.mono + kWaitForSilentStore});
+}
+
+void DurableService::answer_declarations() {
+  // A node that has just started may not have discovered the other stores yet.
+  if (declarations_.empty() || (!settings_.up_to_date() && !settings_.freshness().cut_off()))
+    return;
+  for (; !declarations_.empty(); declarations_.pop_front()) {
+    const Declaration& first = declarations_.front();
+    if (turn_.mono < first.give_up_at && !settings_.share_with_all(turn_.mono, first.counter))
+      return;
+    if (pending_calls_.find(first.ticket) != nullptr)
+      router_.close_call(first.ticket, Nothing{}, settings_.stored(turn_));
   }
-  router_.close_call(ticket, Nothing{}, settings_.stored(turn_));
 }
 
 void DurableService::serve(Ticket ticket, call::ViewOutbox& call) {

@@ -1,6 +1,8 @@
 // DurableService: serves the calls about durable events, and keeps the Relay up to date.
 #pragma once
 
+#include <deque>
+
 #include "core/engine/store_parts.h"
 
 namespace headrace {
@@ -27,6 +29,16 @@ class DurableService final : public Service {
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
   void follow_conditions();
+  void answer_declarations();
+
+  // A new or changed registration. Its call is answered when the other stores have the record,
+  // because they would route no events to a node that closes before that.
+  struct Declaration {
+    Ticket ticket;
+    std::uint64_t counter;  // Of the record.
+    MonoTime give_up_at;
+  };
+  std::deque<Declaration> declarations_;
 };
 
 }  // namespace headrace

@@ -84,6 +84,19 @@ bool SharedSettings::share_with(MonoTime now, const NodeId& node, std::uint64_t 
   return false;
 }
 
+bool SharedSettings::share_with_all(MonoTime now, std::uint64_t counter) {
+  const bool is_due = share_again_at_ == kNever;
+  bool is_shared = true;
+  for (const auto& [id, other] : others_) {
+    const bool counts = other.live && other.keeper != Keeper::kRetired;
+    if (!counts || other.equal >= std::min(counter, table_.top())) continue;
+    is_shared = false;
+    if (is_due) send_digest(id, floor_, 0);
+  }
+  if (is_shared || is_due) share_again_at_ = is_shared ? kNever : now + kAgain;
+  return is_shared;
+}
+
 void SharedSettings::compare_soon(MonoTime now, const NodeId& with) {
   if (now < urged_at_ + kAgain) return;
   sync_with_ = with;
@@ -108,6 +121,7 @@ void SharedSettings::tick(MonoTime now) {
     beyond_ = false;
     reach_at_ = now + kSyncEvery;
   }
+  if (now >= share_again_at_) share_again_at_ = kNever;
   review(now);
   if (pull_ && now >= pull_->deadline) {
     pull_.reset();
@@ -120,7 +134,7 @@ void SharedSettings::tick(MonoTime now) {
 
 MonoTime SharedSettings::next_timer() const {
   return std::min({sync_at_, pull_ ? pull_->deadline : kNever, freshness_.next_timer(),
-                   expected_.next_timer()});
+                   expected_.next_timer(), share_again_at_});
 }
 
 // --- Messages.

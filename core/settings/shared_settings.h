@@ -99,6 +99,9 @@ class SharedSettings final {
 
   // Whether that node is known to have what is here, up to `counter`; if not, they compare soon.
   bool share_with(MonoTime now, const NodeId& node, std::uint64_t counter);
+  // Whether all live stores are known to have what is here, up to `counter`. If not, the others are
+  // asked, and next_timer() tells when to call this function again.
+  bool share_with_all(MonoTime now, std::uint64_t counter);
   void compare_soon(MonoTime now, const NodeId& with);
   bool is_retired(const NodeId& node) const { return retired_.contains(node); }
   const std::map<NodeId, bool>& retired() const { return retired_; }
@@ -179,6 +182,7 @@ class SharedSettings final {
   std::map<NodeId, bool> retired_;  // by itself?
   bool retirement_known_ = false;
   MonoTime urged_at_ = MonoTime::min();
+  MonoTime share_again_at_ = kNever;
   std::uint64_t clock_ = 0;  // the highest counter heard of; versions made here are above it
   std::uint64_t reach_ = 0;  // up to which counters are believed now
   bool beyond_ = false;      // there were higher ones
