@@ -34,6 +34,8 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
     }
     for (job::Job& job : transfer->jobs) {
       const auto here = reader.standing(job.number).value_or(nullptr);
+      // A failed read must not pass for a job that has finished.
+      if (auto read = reader.status(); !read) return read;
       // Only a job that still waits is frozen again. Without that, it could run here and at the
       // target.
       if (!here || is_terminal(here->state) || here->dispatch) continue;
@@ -44,8 +46,7 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
       sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
     }
   }
-  // A failed read must not pass for a job that has finished, which would then not be frozen.
-  return reader.status();
+  return {};
 }
 
 Result<void> JobTransfer::check_batch(const NodeId& to) const {

@@ -25,7 +25,7 @@ void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
   auto transfer = read_batch(wire::Reader(rows.rows).bin(limits::kDurableRowBytes));
   if (!transfer) {
     if (!rows.rows.empty() && unreadable_senders_.insert(from).second) {
-      turn.note(LogCode::error("job.transfer_unreadable"),
+      turn.note(LogCode::error("job.arrival_unreadable"),
                 "a batch of jobs from node " + where().name_of(from) +
                     " cannot be read, and is refused: the jobs stay at that node, which sends "
                     "them again");
