@@ -322,7 +322,8 @@ const std::string& Node::endpoint() const { return runtime_->setup().place.contr
 
 Result<void> Node::wait_ready(Millis timeout) {
   if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
-  return runtime_->board().wait_ready(runtime::deadline_after(runtime::mono_now(), timeout));
+  runtime::Board& board = runtime_->board();
+  return board.with_refused_node(board.wait_ready(runtime::deadline_after(runtime::mono_now(), timeout)));
 }
 
 Result<Registration> Node::on(std::string topic, std::function<void(const Event&)> callback,
@@ -493,7 +494,7 @@ std::size_t Node::match_count(std::string_view topic) const {
 
 Result<void> Node::wait_listener(std::string_view topic, Millis timeout) const {
   if (auto ours = runtime_->usable_for_events(); !ours) return ours;
-  return runtime_->plane().wait_listener(topic, timeout);
+  return runtime_->board().with_refused_node(runtime_->plane().wait_listener(topic, timeout));
 }
 
 std::vector<Member> Node::members() const {

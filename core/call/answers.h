@@ -157,7 +157,7 @@ struct ChangedJobs {
   std::uint64_t count = 0;   // Jobs now in the requested state, by this call or an earlier one.
   std::vector<JobId> ids{};  // The IDs of the new jobs that a retry has created.
   std::uint64_t refused = 0;
-  Error why{};  // The reason for the first refusal.
+  Error why{};                        // The reason for the first refusal.
   std::vector<JobId> stored_stops{};  // The workflows whose stops the caller should confirm.
   // From the check of a RetryStep: the earliest run for the copies, and what is true of any job.
   std::uint64_t next_run = 0;

@@ -112,7 +112,7 @@ struct ProgressReport {
   // This is filled in only for ReadReport.
   WorkflowReport workflows{};
   std::vector<RelayedTable> tables{};
-  DurationHistogram syncs{};  // Of the store and the replica.
+  DurationHistogram syncs{};             // Of the store and the replica.
   std::uint64_t recent_sync_micros = 0;  // The duration of the fastest of the last three syncs.
   std::vector<LongRun> long_runs{};      // Each consumer has all or none of them.
 

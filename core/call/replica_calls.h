@@ -41,7 +41,7 @@ struct ReplicaView {
     bool copying = false;
     bool full = false;
     std::uint64_t lag_entries = 0, lag_bytes = 0;
-    std::string other_set{};  // The name of the set that it hosts instead.
+    std::string other_set{};       // The name of the set that it hosts instead.
     std::uint64_t lag_millis = 0;  // How long the host takes to store what the primary appends.
     std::uint64_t disk_wait_millis = 0;  // The age of its oldest unfinished write.
     std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.

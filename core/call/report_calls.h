@@ -47,12 +47,22 @@ struct NodeReport {
       f.id(id).text(name, limits::kNameBytes).text(endpoint, limits::kEndpointBytes);
     }
   };
+  // A node, leaf or client of another protocol version. A client has no ID.
+  struct RefusedPeer {
+    NodeId id{};
+    std::string name{};
+    std::string conflict{};  // Names both sides, their releases and the remedy.
+
+    void fields(auto& f) {
+      f.id(id).bin(name, limits::kFrameBytes).bin(conflict, limits::kFrameBytes);
+    }
+  };
 
   std::vector<Consumer> consumers{};
   Disk disk{};
   std::optional<Micros> last_backup{};  // The age of the backup.
   Bytes outbox{};                       // An encoded OutboxInfo. Empty without a store.
-  Bytes move{};  // An encoded MoveReport. Empty without a store.
+  Bytes move{};                         // An encoded MoveReport. Empty without a store.
   // An endpoint that the node is configured to join, and at which it has never met a node.
   std::string silent_seed{};
   Bytes progress{};  // An encoded ProgressReport.
@@ -63,6 +73,7 @@ struct NodeReport {
   std::vector<NodeId> unmet_stores{};  // The offline stores that only other nodes have met.
   // The stores that a leaf has served for a while, if there are several.
   std::vector<Store> served_stores{};
+  std::vector<RefusedPeer> refused_peers{};
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
@@ -70,6 +81,7 @@ struct NodeReport {
     f.bin(silent_seed, limits::kFrameBytes).bin(progress, limits::kFrameBytes);
     f.bin(security, limits::kFrameBytes).flag(awaits_leaves).ids(namesakes, limits::kMembers);
     f.ids(unmet_stores, limits::kMembers).list(served_stores, limits::kMembers);
+    f.list(refused_peers, limits::kMembers);
   }
 };
 

@@ -56,9 +56,7 @@ struct ViewSchedules {
   bool page = false;      // Asks for a page of the schedules that sort after `name`.
   bool outdated = false;  // Only schedules that the caller must correct: see schedule::Redeclarer.
 
-  void fields(auto& f) {
-    f.text(name, limits::kScheduleNameBytes).flag(page).flag(outdated);
-  }
+  void fields(auto& f) { f.text(name, limits::kScheduleNameBytes).flag(page).flag(outdated); }
 };
 
 }  // namespace headrace::call

@@ -5,9 +5,7 @@
 #include <vector>
 
 #include "core/base/reason.h"
-#include "core/call/large_add.h"
 #include "core/call/wait_rounds.h"
-#include "core/client/repeat_rules.h"
 #include "headrace/limits/clients.h"
 
 namespace headrace::client {
@@ -47,14 +45,7 @@ bool CallSender::has_room(std::size_t bytes) const {
 }
 
 Result<Begun> CallSender::begin(MonoTime now, Request&& request, std::size_t bytes) {
-  if (node().online) {
-    const Greeting& greeting = node().greeting;
-    if (auto known = check_supported(greeting, request.call); !known) return fail(known.error());
-    if (request.is_large_add && !supports(greeting.level(), Feature::kLargeAdds))
-      return fail(call::too_large_for(greeting.name));
-    if (AddBatch::is_joinable(request) && supports(greeting.level(), Feature::kJoinedAdds))
-      return join(now, std::move(request), bytes);
-  }
+  if (node().online && AddBatch::is_joinable(request)) return join(now, std::move(request), bytes);
   close_batch(now);
   const auto number = calls_.new_number();
   give_ids(request.call);
@@ -97,30 +88,8 @@ void CallSender::close_batch(MonoTime now) {
   if (batch_.empty()) return;
   OpenCall call = batch_.take();
   give_ids(call.request.call);
-  const auto number = calls_.new_number(1 + call.adders.size());  // For split_joined_adds().
-  calls_.open(now, number, std::move(call));
+  calls_.open(now, calls_.new_number(), std::move(call));
   send_adds(now);
-}
-
-void CallSender::split_joined_adds(MonoTime now) {
-  std::vector<std::uint64_t> numbers;
-  for (const auto& [number, call] : calls_) {
-    if (!call.adders.empty()) numbers.push_back(number);
-  }
-  for (const auto number : numbers) {
-    OpenCall joined = calls_.take(number);
-    auto& add = std::get<call::AddJobs>(joined.request.call);
-    for (std::size_t i = 0; i < add.jobs.size(); ++i) {
-      const auto bytes = call::bytes_of(add.jobs[i]);
-      Request request{
-          call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
-      calls_
-          .open(now, number + 1 + i,
-                {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
-                 joined.left_at_other_node, joined.left_in_connection})
-          .open_copies = joined.open_copies;
-    }
-  }
 }
 
 void CallSender::send(std::uint64_t number, OpenCall& call) {
@@ -168,7 +137,7 @@ std::optional<OpenCall> CallSender::cancel(std::uint64_t number) {
 
 void CallSender::cancel_at_node(std::uint64_t number, const OpenCall& call) {
   if (!call.sent || !node().online) return;
-  const Bytes message = call::cancellation(number, call.request.call, node().greeting.level());
+  const Bytes message = call::cancellation(number, call.request.call);
   if (!message.empty()) frames_.lane(wire::Lane::kControl).append(message);
 }
 

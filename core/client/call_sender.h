@@ -47,8 +47,6 @@ class CallSender final {
 
   // Turns the batch of adds into a call.
   void close_batch(MonoTime now);
-  // For a node of an earlier release, which would store all jobs of a call or none.
-  void split_joined_adds(MonoTime now);
   void send_adds(MonoTime now);
   void send_all_again(MonoTime now);
 

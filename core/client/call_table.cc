@@ -10,8 +10,7 @@ OpenCall& CallTable::open(MonoTime now, std::uint64_t number, OpenCall call) {
   waits_ += call.request.in_rounds ? 1 : 0;
   OpenCall& open = calls_.emplace(number, std::move(call)).first->second;
   set_due(number, open, now + kRepeatEvery + open.request.patience);
-  if (call::follows_of(open.request.call) != nullptr)
-    adds_.open(number, open.request.call, open.sent);
+  if (call::follows_of(open.request.call) != nullptr) adds_.open(number, open.request.call);
   return open;
 }
 

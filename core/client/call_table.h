@@ -18,10 +18,7 @@ class CallTable final {
  public:
   using Calls = std::unordered_map<std::uint64_t, OpenCall>;
 
-  // Returns the first of `count` consecutive numbers.
-  std::uint64_t new_number(std::size_t count = 1) {
-    return std::exchange(last_number_, last_number_ + count) + 1;
-  }
+  std::uint64_t new_number() { return ++last_number_; }
   std::uint64_t last_number() const { return last_number_; }
 
   OpenCall& open(MonoTime now, std::uint64_t number, OpenCall call);

@@ -5,7 +5,6 @@
 #include "core/base/backoff.h"
 #include "core/base/text.h"
 #include "core/base/timers/replicas.h"
-#include "core/wire/released_errors.h"
 
 namespace headrace::client {
 namespace {
@@ -22,9 +21,8 @@ void Failover::on_unanswered(MonoTime now, const OpenCall& call) {
   const bool is_forwarded = !greeting.owner.is_zero() && greeting.owner != greeting.id;
   if (!node_.online || !is_forwarded || !call.sent || call.pauses) return;
   if (node_.holds(call.request.call)) return;
-  // Through another node, these adds would overtake the earlier jobs. Release 0.3 says so in words.
-  const bool hands_over = greeting.hands_over || wire::says_hands_over(call.wait_cause);
-  if (hands_over && call::adds(call.request.call)) return;
+  // Through another node, these adds would overtake the earlier jobs.
+  if (greeting.hands_over && call::adds(call.request.call)) return;
   stalls_.on_unanswered(now, call.request.call, call.bytes);
 }
 

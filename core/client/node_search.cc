@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/client/frame_writer.h"
 #include "core/wire/call.h"
 #include "core/wire/kinds.h"
@@ -22,11 +23,18 @@ constexpr std::uint64_t kSearchHello = std::uint64_t{1} << 62U;
 // The channel's messages for these two codes give advice that suits only a single endpoint.
 std::string reason_for_endpoint(const Error& failure) {
   if (failure.code == Code::kTimeout) return "no answer in time";
-  if (failure.code == Code::kUnreachable) return "cannot connect";
+  if (failure.code == Code::kUnreachable && failure.reason != Reason::kOtherVersion)
+    return "cannot connect";
   return failure.message;
 }
 
 }  // namespace
+
+Result<void> check_version(const wire::FrameReader& frame, const std::string& node) {
+  if (!frame.is_of_other_version()) return {};
+  return fail(Code::kUnreachable, Reason::kOtherVersion,
+              wire::version_conflict(node, frame.release(), "this program", wire::Release::own()));
+}
 
 NodeSearch::NodeSearch(MonoTime now, SearchPlan plan)
     : plan_(std::move(plan)), began_(now), failures_(plan_.order.size()) {}
@@ -45,9 +53,9 @@ Bytes NodeSearch::hello_frame() const {
   return writer.lane(wire::Lane::kControl).take();
 }
 
-std::optional<Greeting> NodeSearch::greeting_in(BytesView frame) {
+std::optional<Result<Greeting>> NodeSearch::greeting_in(BytesView frame) {
   wire::FrameReader reader(frame);
-  if (reader.head().version != wire::kProtocolVersion) return std::nullopt;
+  if (const auto same = check_version(reader, "that node"); !same) return fail(same.error());
   while (const auto message = reader.next()) {
     wire::Reader in(*message);
     in.array(UINT32_MAX);
@@ -95,16 +103,18 @@ void NodeSearch::record(MonoTime now, std::size_t attempt, Result<Greeting> outc
 Result<FoundNode> NodeSearch::result() const {
   if (found_) return *found_;
   std::string reasons;
-  bool all_refuse = true;
+  bool all_refuse = true, all_differ = true;
   for (std::size_t attempt = 0; attempt < failures_.size(); ++attempt) {
     const auto& failure = failures_[attempt];
     if (!failure) continue;
     all_refuse = all_refuse && failure->code == Code::kForbidden;
+    all_differ = all_differ && failure->reason == Reason::kOtherVersion;
     reasons += (reasons.empty() ? "" : ", ") + plan_.endpoints[plan_.order[attempt]] + " (" +
                reason_for_endpoint(*failure) + ")";
   }
-  if (all_refuse)
-    return fail(Code::kForbidden, "this client cannot use any of its nodes: " + reasons);
+  const std::string unusable = "this client cannot use any of its nodes: " + reasons;
+  if (all_refuse) return fail(Code::kForbidden, unusable);
+  if (all_differ) return fail(Code::kUnreachable, Reason::kOtherVersion, unusable);
   return fail(Code::kUnreachable,
               "no node can be reached: " + reasons +
                   "; check the addresses, and that one of the nodes is running, with --lan if "

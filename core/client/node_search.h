@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/client/owner_rule.h"
+#include "core/wire/frame.h"
 
 namespace headrace::client {
 
@@ -36,6 +37,10 @@ struct FoundNode {
   Greeting greeting;
 };
 
+// Fails with kUnreachable and Reason::kOtherVersion if a node of another protocol version has sent
+// the frame. `node` is a noun phrase for that node.
+Result<void> check_version(const wire::FrameReader& frame, const std::string& node);
+
 class NodeSearch final {
  public:
   NodeSearch(MonoTime now, SearchPlan plan);
@@ -47,8 +52,8 @@ class NodeSearch final {
   // When the attempt begins. Each call of record() can make that time earlier.
   MonoTime start_of(std::size_t attempt) const;
   Bytes hello_frame() const;
-  // Empty unless the frame answers hello_frame().
-  static std::optional<Greeting> greeting_in(BytesView frame);
+  // Empty unless the frame answers hello_frame(). Fails as check_version() does.
+  static std::optional<Result<Greeting>> greeting_in(BytesView frame);
 
   // Call this function at most once for each attempt.
   void record(MonoTime now, std::size_t attempt, Result<Greeting> outcome);
@@ -58,7 +63,7 @@ class NodeSearch final {
   void cancel() { over_ = true; }
   bool is_over() const { return over_; }
   // An error gives the reason for each endpoint. Its code is kForbidden if every node refuses the
-  // client, and otherwise kUnreachable.
+  // client, and otherwise kUnreachable. Its reason is kOtherVersion if no node has this version.
   Result<FoundNode> result() const;
 
  private:

@@ -3,17 +3,11 @@
 namespace headrace::client {
 namespace {
 
-// Empty if the node runs release 0.3, which gives only the ID of another owner.
 const std::string& owner_name_of(const Greeting& node) {
-  return owner_of(node) == node.id ? node.name : node.owner_name;
+  return node.owner == node.id ? node.name : node.owner_name;
 }
 
 }  // namespace
-
-NodeId owner_of(const Greeting& node) {
-  const bool is_own = node.has_store && !supports(node.level(), Feature::kReplicaSets);
-  return is_own ? node.id : node.owner;
-}
 
 bool needs_owner(const call::Any& call) {
   if (const auto* find = std::get_if<call::FindJobs>(&call)) return find->addressee().is_zero();
@@ -22,21 +16,16 @@ bool needs_owner(const call::Any& call) {
   return schedule != nullptr ? schedule->how == call::ChangeSchedule::How::kSet : call::adds(call);
 }
 
-bool may_find_owner(const Greeting& node) {
-  return node.owner.is_zero() && supports(node.level(), Feature::kReplicaSets);
-}
+bool may_find_owner(const Greeting& node) { return node.owner.is_zero(); }
 
 OwnerRule::Fit OwnerRule::fit(const Greeting& node) const {
   if (has_demand()) return is_demanded(node) ? Fit::kPreferred : Fit::kRefused;
   if (node.owner_is_set || (!set_.is_zero() && node.owner == set_)) return Fit::kPreferred;
-  if (!set_.is_zero() && !is_released_by(node)) return Fit::kRefused;
-  // A store of release 0.3 that has another owner is most likely a host.
-  const bool may_be_host = node.has_store && !node.owner.is_zero() && owner_name_of(node).empty();
-  return may_be_host ? Fit::kPreferred : Fit::kAllowed;
+  return set_.is_zero() || is_released_by(node) ? Fit::kAllowed : Fit::kRefused;
 }
 
 bool OwnerRule::is_demanded(const Greeting& node) const {
-  const NodeId owner = owner_of(node);
+  const NodeId owner = node.owner;
   if (owner.is_zero()) return false;
   if (owner == met_ || NodeId::parse(demanded_) == owner) return true;
   // A single disk that takes the name of the set is not that set.
@@ -52,7 +41,7 @@ bool OwnerRule::is_released_by(const Greeting& node) const {
 
 void OwnerRule::follow(const Greeting& node) {
   if (fit(node) == Fit::kRefused) return;
-  if (has_demand()) met_ = owner_of(node);
+  if (has_demand()) met_ = node.owner;
   if (node.owner_is_set) {
     set_ = node.owner;
     set_name_ = owner_name_of(node);
@@ -67,14 +56,12 @@ bool OwnerRule::is_hopeless(const Greeting& node) const {
 }
 
 std::string OwnerRule::why_refused(const Greeting& node) const {
-  const NodeId owner = owner_of(node);
+  const NodeId owner = node.owner;
   std::string why = "node " + node.name;
   if (owner.is_zero()) {
     why += " names no owner";
   } else if (owner == node.id) {
     why += " stores jobs on its own disk";
-  } else if (node.owner_name.empty()) {
-    why += " runs release 0.3, and names its owner only by the ID " + owner.hex();
   } else {
     why += " stores jobs at " + node.owner_name;
   }

@@ -14,12 +14,10 @@
 
 namespace headrace::client {
 
-// Zero if the node has not found its owner yet, or is too old to name it.
-NodeId owner_of(const Greeting& node);
 // Whether the call goes to whichever owner the node has, and would do harm at the wrong owner. Such
 // a call stores jobs, durable events or a schedule, or it searches or changes that owner's jobs.
 bool needs_owner(const call::Any& call);
-// Whether the node names no owner yet, but is new enough to name one in a later greeting.
+// Whether the node names no owner yet. A later greeting may name one.
 bool may_find_owner(const Greeting& node);
 
 class OwnerRule final {

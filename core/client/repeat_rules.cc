@@ -1,7 +1,5 @@
 #include "core/client/repeat_rules.h"
 
-#include "core/call/large_add.h"
-
 namespace headrace::client {
 namespace {
 
@@ -70,37 +68,7 @@ void follow_restart(CallTable& calls, const CurrentNode& node, const Greeting& n
   }
 }
 
-// A released node would ignore these calls, or would apply an outbox call to its own outbox.
-void fail_unsupported(CallTable& calls, bool online, const Greeting& next, Completions& out) {
-  calls.fail_if(
-      [&](std::uint64_t, const OpenCall& call) -> std::optional<Error> {
-        const call::Need* need = call::need_of(call.request.call);
-        std::optional<Error> why;
-        if (need != nullptr && !supports(next.level(), need->feature)) {
-          why = call::needs_upgrade(next.name, next.level(), *need);
-        } else if (call.request.is_large_add && !supports(next.level(), Feature::kLargeAdds)) {
-          why = call::too_large_for(next.name);
-        }
-        return why && call.sent ? call.error(online, why->message) : why;
-      },
-      out);
-}
-
 }  // namespace
-
-Result<void> check_supported(const Greeting& node, const call::Any& call) {
-  const ProtocolLevel level = node.level();
-  if (!supports(level, Feature::kQueues) && call::needs_queues(call))
-    return fail(call::has_no_queues(node.name, call));
-  if (const auto* need = call::need_of(call); need != nullptr && !supports(level, need->feature))
-    return fail(call::needs_upgrade(node.name, level, *need));
-  if (!supports(level, Feature::kRevocations) && std::holds_alternative<call::Revoke>(call)) {
-    return fail(Code::kInvalid, "node " + node.name +
-                                    " runs release 0.1 or 0.2, which has no revocations; connect "
-                                    "to a node that has a credential");
-  }
-  return {};
-}
 
 void fail_unrepeatable(CallTable& calls, const std::string& why, Completions& out) {
   const auto is_unrepeatable = [](const OpenCall& call) { return !call.request.repeatable(); };
@@ -126,7 +94,6 @@ void change_node(CallTable& calls, const CurrentNode& node, const std::string& p
     const bool has_restarted = next.incarnation != node.greeting.incarnation;
     for (auto& [number, call] : calls) call.left_in_connection &= !has_restarted;
   }
-  fail_unsupported(calls, node.online, next, out);
 }
 
 // A node that knew no owner has held its calls back. Calls that another owner may have got keep

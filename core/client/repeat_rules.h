@@ -12,9 +12,6 @@
 
 namespace headrace::client {
 
-// Fails if the node's release does not know the call.
-Result<void> check_supported(const Greeting& node, const call::Any& call);
-
 // The connection has ended. Fails the events and requests that were sent.
 void fail_unrepeatable(CallTable& calls, const std::string& why, Completions& out);
 // The client moves to `next`. Fails the calls that only the previous node could answer.

@@ -35,7 +35,7 @@ void Session::remember_subscription(std::uint64_t number, Wanted wanted) {
 
 void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
   wire::FrameReader reader(frame);
-  if (reader.head().version != wire::kProtocolVersion) return;
+  if (reader.is_of_other_version()) return on_other_version(now.mono, reader, out);
   const bool from_node = node().online && reader.head().sender == node().greeting.id;
   if (from_node) failover_.on_frame();
   while (const auto message = reader.next()) {
@@ -61,6 +61,13 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
       if (wire::ClientWarning warning; decode(in, warning)) on_warning(warning, out);
     }
   }
+}
+
+// With several endpoints, the node counts as silent, and the next search decides.
+void Session::on_other_version(MonoTime now, const wire::FrameReader& frame, Actions& out) {
+  if (node().has_fallbacks()) return;
+  on_broken(now, out);
+  on_refused(check_version(frame, "the node at " + node().endpoint()).error(), out);
 }
 
 void Session::on_warning(const wire::ClientWarning& warning, Actions& out) const {
@@ -126,7 +133,6 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   change_node(calls_, node(), previous, greeting, out.completions);
   failover_.on_offline();  // Nothing may be sent before send_all_again().
   sender_.close_batch(now);
-  if (!supports(greeting.level(), Feature::kJoinedAdds)) sender_.split_joined_adds(now);
   const bool had_parked = node().parks_calls();
   failover_.on_online(now, greeting);
   apply_owner_rule(had_parked, false, out);
@@ -135,7 +141,6 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   frames_.address_to(greeting);
   sender_.transfers() = {};
   alive_at_ = now;
-  end_unsupported_subscriptions(greeting, out);
   renew_subscriptions();
   sender_.send_all_again(now);
 }
@@ -263,15 +268,6 @@ void Session::say_alive(MonoTime now) {
   if (may_have_expired) renew_subscriptions();
 }
 
-// An older node would ignore the fields that it does not know, and send events without filtering.
-void Session::end_unsupported_subscriptions(const Greeting& greeting, Actions& out) {
-  std::erase_if(subscriptions_, [&](const auto& entry) {
-    const auto supported = check_supported(greeting, call::Subscribe{entry.first, entry.second});
-    if (!supported) out.unsupported.emplace(entry.first, supported.error());
-    return !supported;
-  });
-}
-
 void Session::renew_subscriptions() {
   for (const auto& [number, wanted] : subscriptions_) {
     call::Any call(call::Subscribe{number, wanted});
@@ -296,7 +292,8 @@ void Session::choose_node(MonoTime now, const Failover::SearchResult& found, Act
 }
 
 void Session::on_no_node(const Error& why, Actions& out) {
-  if (why.code == Code::kForbidden) return on_refused(why, out);
+  if (why.code == Code::kForbidden || why.reason == Reason::kOtherVersion)
+    return on_refused(why, out);
   // A client that has never had a node probably has wrong endpoints. Any other client waits for its
   // nodes to return.
   if (node().greeting.id.is_zero()) return fail_unsent(why, last_call_before_search_, out);

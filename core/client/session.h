@@ -38,8 +38,7 @@ struct Actions {
     std::optional<Bytes> payload;      // Empty if a piece was lost.
   };
 
-  std::optional<Error> refusal;                // All subscriptions have ended for this reason.
-  std::map<std::uint64_t, Error> unsupported;  // These subscriptions have ended at an older node.
+  std::optional<Error> refusal;  // All subscriptions have ended for this reason.
   std::vector<Event> events;
   std::vector<std::string> warnings;   // The node's warnings about the evaluators of subscriptions.
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
@@ -108,6 +107,7 @@ class Session final {
   bool is_in_use() const { return !calls_.empty() || !subscriptions_.empty(); }
 
  private:
+  void on_other_version(MonoTime now, const wire::FrameReader& frame, Actions& out);
   void on_answer(const Now& now, const wire::AnswerMessage& reply, bool from_node, Actions& out);
   void on_warning(const wire::ClientWarning& warning, Actions& out) const;
   void on_greeting(MonoTime now, Greeting greeting, Actions& out);
@@ -121,7 +121,6 @@ class Session final {
   bool says_hello() const;
   void say_hello(MonoTime now);
   void say_alive(MonoTime now);
-  void end_unsupported_subscriptions(const Greeting& greeting, Actions& out);
   void renew_subscriptions();
 
   const SessionOptions options_;

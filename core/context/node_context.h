@@ -8,6 +8,7 @@
 #include "core/context/event_port.h"
 #include "core/context/owner_directory.h"
 #include "core/context/peer_config.h"
+#include "core/context/refused_peers.h"
 #include "core/member/membership.h"
 #include "core/schedule/declared.h"
 #include "core/turn/receipts.h"
@@ -29,6 +30,7 @@ struct NodeContext {
   Random random;
   Membership membership;
   OwnerDirectory owners{membership};
+  RefusedPeers refused{membership};
   schedule::Declared declared;
   Turn turn;
   Receipts receipts{[this](const NodeId& node) { return node != config.id && is_live(node); }};

@@ -26,7 +26,7 @@ struct OwnerRole {
   std::string set_name{};
   std::vector<std::string> missing{};  // The hosts of that set that do not take part at present.
   std::map<NodeId, std::string> all_hosts{};  // With their names.
-  bool is_written_off = false;  // The cluster has forgotten it.
+  bool is_written_off = false;                // The cluster has forgotten it.
 
   bool operator==(const OwnerRole&) const = default;
 };

@@ -102,6 +102,13 @@ void Joiner::refused(std::uint64_t round, const std::string& reason, NodeId memb
   shared_.outputs.emplace_back(Note{code, "cannot join node " + member.hex() + ": it " + why});
 }
 
+std::string Joiner::on_other_version(std::uint64_t round) {
+  const auto contact = std::ranges::find(contacts_, round, &Contact::round);
+  if (round == 0 || contact == contacts_.end()) return {};
+  if (contact->given) contact->failure = "another protocol version";
+  return contact->endpoint;
+}
+
 void Joiner::tick() {
   for (auto& contact : contacts_) {
     if (contact.next_at <= shared_.now) dial(contact);

@@ -32,6 +32,7 @@ class Joiner final {
   // Hello number `round` was refused. Logs each reason once for each address that was given. At any
   // other address, a refusal is logged only if it comes from `member`, a node of this cluster.
   void refused(std::uint64_t round, const std::string& reason, NodeId member = {});
+  std::string on_other_version(std::uint64_t round);  // See Membership.
   void synced(NodeId with);
   void lost(NodeId member);
   void look_for(NodeId node, const std::string& endpoint);

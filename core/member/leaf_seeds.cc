@@ -46,8 +46,8 @@ void LeafSeeds::tick() {
     if (!seed.failure.empty()) continue;
     if (seed.id.is_zero()) {
       log_failure(seed,
-                  "no node answers there; check the address, that the node runs and listens on "
-                  "this network, and that its release is newer than 0.3");
+                  "no node answers there; check the address, and that the node runs and listens "
+                  "on this network");
     } else if (shared_.table.all().size() == 1) {
       log_failure(seed, "the node there knows no store");
     }
@@ -68,6 +68,13 @@ bool LeafSeeds::on_ack(const NodeId& from, const wire::LeafAck& ack) {
   if (shared_.table.all().size() > 1 && !std::exchange(seed->failure, {}).empty())
     shared_.outputs.emplace_back(Note{LogCode::info("leaf.joined"), "joined " + seed->endpoint});
   return true;
+}
+
+std::string LeafSeeds::on_other_version(std::uint64_t token) {
+  const auto seed = std::ranges::find(seeds_, token, &Seed::token);
+  if (seed == seeds_.end()) return {};
+  seed->failure = "another protocol version";
+  return seed->endpoint;
 }
 
 void LeafSeeds::on_dropped(const NodeId& store) {

@@ -20,6 +20,7 @@ class LeafSeeds final {
   void tick();  // Call this once in each Profile::leaf_ping_interval.
   // Returns false if `ack` answers no ping to a seed.
   bool on_ack(const NodeId& from, const wire::LeafAck& ack);
+  std::string on_other_version(std::uint64_t token);  // See Membership.
   // The leaf has dropped `store` from its table. That store may return with jobs, and no other store
   // would notice, so the leaf keeps asking at its seeds.
   void on_dropped(const NodeId& store);

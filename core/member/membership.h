@@ -69,6 +69,11 @@ class Membership final {
   // A message from another cluster. Refuses a Hello with the name of this node's `cluster`, and logs
   // such a refusal of this node's own Hello. Ignores all other messages.
   void receive_foreign(MonoTime now, BytesView message, const std::string& cluster);
+  // A node of another protocol version has answered the hello or the leaf's ping with this number.
+  // Returns the address that was dialled, if it is known. That address is not logged as silent.
+  std::string on_other_version(std::uint64_t number) {
+    return stores_ ? stores_->seeds().on_other_version(number) : joiner_.on_other_version(number);
+  }
   void tick(MonoTime now);
   // When tick() has something to do; kNever if nothing is under way.
   MonoTime next_timer() const {

@@ -21,14 +21,7 @@ void Membership::on(NodeId from, const Hello& hello) {
     shared_.send(from, there, HelloAck{hello.round, shared_.alive_update(shared_.self()), {}});
     return twin_.seen(there, hello.self.numbers);
   }
-  const auto& mine = shared_.self().about();
   const auto& theirs = *hello.self.about;
-  if (theirs.protocol_max < mine.protocol_min || theirs.protocol_min > mine.protocol_max) {
-    const std::string text = "it speaks protocol " + std::to_string(mine.protocol_min) +
-                             " to " + std::to_string(mine.protocol_max);
-    return shared_.send(from, theirs.control_endpoint,
-                        Reject{hello.round, RejectReason::kVersion, text});
-  }
   if (hello.belief && hello.belief->id == shared_.self_id) learn(*hello.belief);
   learn(hello.self);
   const MemberRecord* member = shared_.table.find(from);

@@ -20,13 +20,6 @@ bool same_place(const wire::Description& a, const wire::Description& b) {
          a.hosts == b.hosts;
 }
 
-// Whether one says nothing of the addresses of its machine and the other does, and else they agree.
-// Nodes of the first release tell on a description without them.
-bool lacks_hosts(const wire::Description& one, const wire::Description& other) {
-  return one.hosts.empty() && !other.hosts.empty() &&
-         one.control_endpoint == other.control_endpoint && one.data_endpoint == other.data_endpoint;
-}
-
 }  // namespace
 
 void Membership::learn(const std::vector<Update>& updates) {
@@ -149,16 +142,8 @@ void Membership::learn_advert(const MemberRecord& member, const Update& update) 
 }
 
 void Membership::learn_alive(const MemberRecord& member, const Update& update) {
-  const bool fuller = member.state == MemberState::kAlive && update.numbers == member.numbers() &&
-                      lacks_hosts(member.about(), *update.about);
-  if (!fuller && !beats(update.numbers, MemberState::kAlive, member.numbers(), member.state)) {
+  if (!beats(update.numbers, MemberState::kAlive, member.numbers(), member.state)) {
     return learn_advert(member, update);
-  }
-  if (update.numbers.incarnation == member.life->incarnation &&
-      lacks_hosts(*update.about, member.about())) {
-    Update whole = update;
-    whole.about = member.life->about;
-    return learn_alive(member, whole);
   }
   const auto id = update.id;
   const auto before = member.state;

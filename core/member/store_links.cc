@@ -194,7 +194,6 @@ void StoreLinks::learn(const wire::ViewedStore& told, MonoTime dial_from) {
   shared_.table.change(
       *record, [&](MemberRecord& changed) { changed.advert_version = told.self.advert_version; });
   Store& store = stores_.at(id);
-  store.level = told.level;
   if (std::exchange(store.advert, told.advert) != told.advert)
     shared_.outputs.emplace_back(AdvertChanged{id, told.self.advert_version});
 }
@@ -285,8 +284,7 @@ void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
 // announce its return.
 bool StoreLinks::should_dial(const MemberRecord& record) const {
   const Store& store = stores_.at(record.id());
-  if (is_known_to_lack(store.level, Feature::kLeaves) || shared_.now < store.dial_from)
-    return false;
+  if (shared_.now < store.dial_from) return false;
   if (record.live() || store.is_retired) return record.live();
   if (store.reported <= MemberState::kSuspect) return true;
   if (ticks_ / kTicksOfLongProbe % shared_.table.all().size() == shared_.table.place(record))
@@ -397,12 +395,8 @@ void StoreLinks::judge(const MemberRecord& record) {
   if (store.was_connected || store.reported > MemberState::kSuspect || !store.warning.empty())
     return;
   const wire::Description& about = record.about();
-  if (is_known_to_lack(store.level, Feature::kLeaves)) {
-    warn(store, LogCode::warning("leaf.store_outdated"),
-         "node " + about.name + " runs release " + std::string(release_of_level(store.level)) +
-             ", which serves no leaves, so its jobs do not run here; upgrade that node");
-  } else if (shared_.now - store.dial_from >= kWarnOfStoreAfter &&
-             !shared_.may_still_answer(store.dial_from)) {
+  if (shared_.now - store.dial_from >= kWarnOfStoreAfter &&
+      !shared_.may_still_answer(store.dial_from)) {
     warn(store, LogCode::warning("leaf.store_unreachable"),
          "cannot connect to node " + about.name + " at " +
              (store.has_answered ? "its data port, " + about.data_endpoint

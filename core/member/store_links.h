@@ -41,7 +41,7 @@ class StoreLinks final {
   // or have had their time. Stays true.
   bool ready() const { return ready_; }
   BytesView advert(const NodeId& id) const;
-  const LeafSeeds& seeds() const { return seeds_; }
+  LeafSeeds& seeds() { return seeds_; }
   bool awaits_first_answer() const;  // See Membership.
 
  private:
@@ -49,7 +49,6 @@ class StoreLinks final {
   struct Store {
     MemberState reported = MemberState::kAlive;  // The cluster's belief.
     Bytes advert{};
-    ProtocolLevel level = kUnknownLevel;
     std::uint64_t view = 0;  // The version of its last LeafView.
     MonoTime dial_from{};    // The leaf does not dial the store before this time.
     MonoTime heard_at{};     // The last sign that the store is alive and has admitted the leaf.

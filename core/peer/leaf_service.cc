@@ -29,7 +29,6 @@ wire::ViewedStore view_of_store(const Membership& membership, const MemberRecord
   advert->consumers.clear();
   advert->registrations = advert->declared = advert->declared_hashes = advert->durables = {};
   advert->hears_jobs = false;
-  store.level = advert->level();
   store.advert = encode_advert(*advert);
   return store;
 }

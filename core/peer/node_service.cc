@@ -111,6 +111,11 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
       if (is_unmet(*parts.store, id)) report.unmet_stores.push_back(id);
     }
   }
+  for (const RefusedPeer& peer : parts.node.refused.recent(parts.node.turn.mono)) {
+    const bool has_name = !peer.name.empty() || peer.id.is_zero();
+    report.refused_peers.push_back(
+        {peer.id, has_name ? peer.name : peer.id.hex(), peer.conflict("node " + config.name)});
+  }
   if (config.is_leaf()) report.served_stores = served_stores(parts.node);
   auto facts = parts.progress.report();
   if (parts.store != nullptr) facts.workflows = parts.store->owner->statistics().workflows();

@@ -1,6 +1,7 @@
 // Frames that arrive: whose they are, and to which part each message goes.
 #include "core/engine/store_engine.h"
 #include "core/peer/peer.h"
+#include "core/peer/version_refusal.h"
 #include "core/wire/kinds.h"
 
 namespace headrace {
@@ -28,9 +29,13 @@ void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView
                     const std::shared_ptr<const void>& hold, const IdentityPtr& identity) {
   at(now);
   wire::FrameReader reader(frame);
-  if (!reader.ok() || reader.head().version != wire::kProtocolVersion) {
+  if (!reader.ok()) {
     ++bad_frames_;
     return;
+  }
+  if (reader.is_of_other_version()) {
+    ++strange_mail_;
+    return refuse_other_version(node_, lane, client, identity, reader);
   }
   const wire::FrameHead& head = reader.head();
   if (node_.config.is_leaf()) return on_store_frame(reader);

@@ -408,8 +408,12 @@ void CallRouter::metrics(MetricList& out) const {
 void CallRouter::overdue(Ticket ticket) {
   const PendingCalls::Entry& call = pending_calls_.at(ticket);
   const bool asked = call.state == PendingCalls::State::kAsked;
-  if (call.state == PendingCalls::State::kToAsk)
-    return close_call(ticket, fail(routing_.why_not_asked(call)));
+  if (call.state == PendingCalls::State::kToAsk) {
+    Error why = routing_.why_not_asked(call);
+    if (const auto refused = node_.refused.as_cause(turn_.mono); !refused.empty())
+      why.message = fit_text(why.message + "; " + refused, limits::kErrorBytes);
+    return close_call(ticket, fail(std::move(why)));
+  }
   if (call.adds) abandoned_add_ = std::max(abandoned_add_, call.sent);
   if (call.joined && call.ids.size() > 1)
     return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));
@@ -463,7 +467,8 @@ void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
 
 std::string CallRouter::wait_cause(const PendingCalls::Entry& call) const {
   if (call.state != PendingCalls::State::kHere) {
-    const auto trouble = routing_.owner_trouble(call);
+    auto trouble = node_.refused.as_cause(turn_.mono, call.asked_of);
+    if (trouble.empty()) trouble = routing_.owner_trouble(call);
     return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
   }
   const auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();

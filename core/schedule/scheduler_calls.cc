@@ -123,8 +123,7 @@ Result<ScheduleAnswer> Scheduler::move(Turn& turn, const call::ChangeSchedule& c
   }
   if (!exchange_.is_there(call.to)) {
     return fail(Code::kUnreachable,
-                "cannot move schedule " + call.name +
-                    ", because the new home node is offline");
+                "cannot move schedule " + call.name + ", because the new home node is offline");
   }
   return give_home(turn, entry, call.to, call.change).and_then([&] {
     return view(turn, {call.name});

@@ -150,10 +150,15 @@ struct IncarnationNeeded {         // open anew above it: a peer knows a higher 
       "other nodes know a later start of this node, so it restarts with a higher incarnation number";
 };
 
+// A node of another protocol version was refused. `cause` is for the errors of the program's waits.
+struct NodeRefused {
+  std::string cause;
+};
+
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
                             WaitRefused, SystemEvent, HandleRows, DurableEnded, Boxed<AnswerCall>,
                             Boxed<ClientSubscribe>, ClientUnsubscribe, Boxed<ClientPublish>, Boxed<ServeCall>,
-                            MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, Note>;
+                            MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, NodeRefused, Note>;
 
 struct TurnOutput {
   std::vector<Commit> commits;

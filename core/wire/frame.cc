@@ -3,12 +3,16 @@
 #include <algorithm>
 
 #include "headrace/limits/messages.h"
+#include "headrace/version.h"
 
 namespace headrace::wire {
 
 namespace {
 
-constexpr std::size_t kHeadFields = 6;
+// Every release drops a frame with another number in silence, so this number never changes.
+constexpr std::uint64_t kHeadForm = 1;
+constexpr std::size_t kHeadFields = 8;
+constexpr std::size_t kHeadFieldsWithoutVersion = 6;
 constexpr std::size_t kHeadFieldsMax = 64;  // newer versions append
 
 // The shortest message, [kind], takes two bytes, so the count needs no watching where the size is
@@ -28,26 +32,14 @@ std::uint64_t cluster_hash(std::string_view name) {
 
 void encode(Writer& out, const FrameHead& head) {
   out.array(kHeadFields)
-      .u64(head.version)
+      .u64(kHeadForm)
       .u64(head.cluster)
       .id(head.sender)
       .u64(head.sender_incarnation)
       .id(head.receiver)
-      .u64(head.receiver_incarnation);
-}
-
-FrameHead decode_head(Reader& in) {
-  FrameHead head;
-  const auto fields = in.array(kHeadFieldsMax);
-  if (fields < kHeadFields) in.fail();
-  head.version = in.u64();
-  head.cluster = in.u64();
-  head.sender = in.id<NodeId>();
-  head.sender_incarnation = in.u64();
-  head.receiver = in.id<NodeId>();
-  head.receiver_incarnation = in.u64();
-  for (auto i = kHeadFields; i < fields && in.ok(); ++i) in.skip();
-  return head;
+      .u64(head.receiver_incarnation)
+      .u64(head.version)
+      .text(kLibraryVersion);
 }
 
 void FrameBuilder::set_head(const FrameHead& head) {
@@ -96,7 +88,19 @@ void FrameBuilder::clear() {
 
 FrameReader::FrameReader(BytesView frame) : in_(frame) {
   if (frame.size() > limits::kFrameBytes) in_.fail();
-  head_ = decode_head(in_);
+  const auto fields = in_.array(kHeadFieldsMax);
+  if (fields < kHeadFieldsWithoutVersion || in_.u64() != kHeadForm) in_.fail();
+  head_.cluster = in_.u64();
+  head_.sender = in_.id<NodeId>();
+  head_.sender_incarnation = in_.u64();
+  head_.receiver = in_.id<NodeId>();
+  head_.receiver_incarnation = in_.u64();
+  head_.version = 0;
+  if (fields == kHeadFieldsWithoutVersion) return;
+  if (fields < kHeadFields) in_.fail();
+  head_.version = static_cast<std::uint16_t>(in_.u64(UINT16_MAX));
+  release_ = in_.text(kReleaseBytes);
+  for (auto i = kHeadFields; i < fields && in_.ok(); ++i) in_.skip();
 }
 
 std::optional<BytesView> FrameReader::next() {

@@ -1,7 +1,7 @@
 // A frame: what one lane carries at a time, [head][message][message]... back to back in one buffer.
 //
-// The head is a msgpack array [version, cluster, sender, its incarnation, receiver, its
-// incarnation]; each message is a msgpack array [kind, field, ...]. There is no count and no
+// The head is a msgpack array [1, cluster, sender, its incarnation, receiver, its incarnation,
+// protocol version, release]; each message is a msgpack array [kind, field, ...]. There is no count and no
 // length: a message ends where its array ends, so a builder writes each message in place and closes
 // the frame whenever it likes.
 //
@@ -22,6 +22,7 @@
 
 #include "core/base/check.h"
 #include "core/wire/codec.h"
+#include "core/wire/version.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
 #include "headrace/limits/messages.h"
@@ -37,8 +38,6 @@ constexpr Lane lane_of(BytesView message) {
   return message.size() > kSmall ? Lane::kData : Lane::kControl;
 }
 
-inline constexpr std::uint64_t kProtocolVersion = 1;
-
 // The cluster's name as 64 bits: FNV-1a over its bytes. Part of the protocol, never to be changed.
 // It keeps clusters apart that share a network by accident; it keeps no secret.
 std::uint64_t cluster_hash(std::string_view name);
@@ -47,7 +46,7 @@ std::uint64_t cluster_hash(std::string_view name);
 // not to the process behind it: mail for another node, or for this node's earlier life, is the
 // receiver's to drop.
 struct FrameHead {
-  std::uint64_t version = kProtocolVersion;
+  std::uint16_t version = kProtocolVersion;  // 0 in a head that states none
   std::uint64_t cluster = 0;  // cluster_hash of the name
   NodeId sender{};            // zero for a client, which is known by its routing id
   Incarnation sender_incarnation = 0;
@@ -57,15 +56,14 @@ struct FrameHead {
   bool operator==(const FrameHead&) const = default;
 };
 
-// The most that an encoded head takes: array tag, four numbers of 9 bytes, two ids of 18.
-inline constexpr std::size_t kHeadBytes = 1 + 4 * 9 + 2 * 18;
+// The most that an encoded head takes: two tags, the 1, three numbers of 9 bytes, two ids of 18, the
+// version and the release.
+inline constexpr std::size_t kHeadBytes = 3 + 3 * 9 + 2 * 18 + 3 + kReleaseBytes;
 // The most that one message may take, so that it fits behind a batch that is almost full.
 inline constexpr std::size_t kMessageBytes = limits::kFrameBytes - limits::kBatchBytes;
 
+// The head names the release of this program.
 void encode(Writer& out, const FrameHead& head);
-// The head at the reader's place; fields of newer versions are passed over. Failure latches in
-// `in`.
-FrameHead decode_head(Reader& in);
 
 class FrameBuilder final {
  public:
@@ -120,12 +118,16 @@ class FrameReader final {
   // False once head or a message is cut short, malformed, or a limit is passed.
   bool ok() const { return in_.ok(); }
   const FrameHead& head() const { return head_; }
+  // The sender has another protocol version. See version.h.
+  bool is_of_other_version() const { return ok() && head_.version != kProtocolVersion; }
+  Release release() const { return {head_.version, std::string(release_)}; }  // the sender's
   // The next message, [kind, ...] still encoded; nothing at the end, or after a failure: ask ok().
   std::optional<BytesView> next();
 
  private:
   Reader in_;
   FrameHead head_;
+  std::string_view release_;
   std::size_t messages_ = 0;
 };
 

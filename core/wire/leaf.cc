@@ -6,7 +6,7 @@
 namespace headrace::wire {
 namespace {
 
-constexpr std::size_t kLeafFields = 64;  // Newer releases append fields.
+constexpr std::size_t kLeafFields = 64;  // Another protocol version may append fields.
 constexpr std::size_t kLeafKeyBytes = 32;
 constexpr std::uint64_t kLongestRoundTripUs = 3'600'000'000;
 constexpr std::uint64_t kLongestSpreadMs = 60'000;
@@ -30,15 +30,12 @@ struct LeafEncoder {
     out.boolean(ack.admitted).u64(ack.incarnation).time(ack.clock).text(ack.refusal);
   }
   void operator()(const LeafView& view) {
-    begin(Kind::kLeafView, view.retired.empty() ? 3 : 4)
-        .u64(view.version)
-        .array(view.stores.size());
+    begin(Kind::kLeafView, 4).u64(view.version).array(view.stores.size());
     for (const ViewedStore& store : view.stores) {
-      encode_alive(out.array(4), store.self);
-      out.u64(static_cast<std::uint64_t>(store.state)).u64(store.level).bin(store.advert);
+      encode_alive(out.array(3), store.self);
+      out.u64(static_cast<std::uint64_t>(store.state)).bin(store.advert);
     }
-    out.u64(view.spread_ms);
-    if (!view.retired.empty()) out.array(view.retired.size());
+    out.u64(view.spread_ms).array(view.retired.size());
     for (const NodeId& store : view.retired) out.id(store);
   }
   void operator()(const Leave& leave) { out.raw(encode_member(leave)); }
@@ -68,20 +65,17 @@ LeafAck read_leaf_ack(Reader& in) {
           std::string(in.text(limits::kErrorBytes))};
 }
 
-LeafView read_leaf_view(Reader& in, bool has_retired) {
+LeafView read_leaf_view(Reader& in) {
   LeafView view{in.u64()};
   for (auto left = in.array(limits::kLeafViewStores); left > 0 && in.ok(); --left) {
-    auto fields = in.array(kLeafFields);
-    if (fields < 4) in.fail();
+    if (in.array(3) != 3) in.fail();
     ViewedStore& store = view.stores.emplace_back();
     decode_alive(in, store.self);
     store.state = static_cast<UpdateKind>(in.u64(static_cast<std::uint64_t>(UpdateKind::kLeft)));
-    store.level = in.u64();
     store.advert = in.bin(limits::kLeafViewBytes);
-    for (; fields > 4 && in.ok(); --fields) in.skip();
   }
   view.spread_ms = in.u64(kLongestSpreadMs);
-  for (auto left = has_retired ? in.array(limits::kLeafViewStores) : 0; left > 0 && in.ok(); --left)
+  for (auto left = in.array(limits::kLeafViewStores); left > 0 && in.ok(); --left)
     view.retired.push_back(in.id<NodeId>());
   return view;
 }
@@ -104,7 +98,7 @@ std::optional<LeafMessage> decode_leaf(BytesView message) {
     case Kind::kLeafPing: return checked(5, read_leaf_ping(in));
     case Kind::kLeafHello: return checked(4, read_leaf_hello(in));
     case Kind::kLeafAck: return checked(7, read_leaf_ack(in));
-    case Kind::kLeafView: return checked(3, read_leaf_view(in, size > 4));
+    case Kind::kLeafView: return checked(4, read_leaf_view(in));
     case Kind::kLeave:
       if (const auto leave = decode_member(message)) return std::get<Leave>(*leave);
       return std::nullopt;

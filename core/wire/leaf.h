@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "core/wire/member.h"
-#include "core/wire/protocol_level.h"
 
 namespace headrace::wire {
 
@@ -51,7 +50,6 @@ struct LeafAck {
 struct ViewedStore {
   Update self;
   UpdateKind state = UpdateKind::kAlive;  // kAlive, kDead or kLeft.
-  ProtocolLevel level = kUnknownLevel;
   Bytes advert{};  // Only the parts that a leaf needs. Empty if the advert has not arrived.
 
   bool operator==(const ViewedStore&) const = default;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/wire/codec.h"
+#include "core/wire/version.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
@@ -42,7 +43,8 @@ void put(Writer& out, const Description& about) {
   out.map(about.tags.size());
   for (const auto& [key, value] : about.tags) out.text(key).text(value);
   out.boolean(about.has_store).boolean(about.reopened);
-  out.u64(about.protocol_min).u64(about.protocol_max);
+  // A program that reads no version in the frame's head refuses the Hello because of this range.
+  out.u64(kProtocolVersion).u64(kProtocolVersion);
   if (!anywhere && !about.generation) return;
   out.array(about.hosts.size());
   for (const auto& host : about.hosts) out.text(host);
@@ -71,8 +73,8 @@ void get(Reader& in, Description& about) {
   get(in, about.tags);
   about.has_store = in.boolean();
   about.reopened = in.boolean();
-  about.protocol_min = static_cast<std::uint16_t>(in.u64(UINT16_MAX));
-  about.protocol_max = static_cast<std::uint16_t>(in.u64(UINT16_MAX));
+  in.u64();
+  in.u64();
   std::size_t read = 8;
   if (count >= 10) {
     for (auto left = in.array(kHosts); left > 0 && in.ok(); --left) {

@@ -36,13 +36,11 @@ struct Description {
   std::map<std::string, std::string> tags;
   bool has_store = false;  // it owns rows, is remembered after its death and redialled
   bool reopened = false;   // started by a reopened store: what it held did not crash
-  std::uint16_t protocol_min = 1;
-  std::uint16_t protocol_max = 1;
   // Of one that listens on all interfaces: the numeric addresses of its machine, the likeliest first,
   // and what is equal where its loopback is the reader's, too. 0: not told.
   std::vector<std::string> hosts{};
   std::uint64_t loopback = 0;
-  // Of its store. None: it has no store, it is a copy that is still held, or its release has none.
+  // Of its store. None: it has no store, or it is a copy that is still held.
   std::optional<std::uint64_t> generation{};
 
   bool operator==(const Description&) const = default;

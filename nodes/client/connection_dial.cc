@@ -148,6 +148,8 @@ Result<void> Connection::greet() {
       if (auto there = connect(runtime::interrupted); !there) return there;
       step([this](MonoTime at) { session_.on_broken(at, actions_); });
     } else if (*frame) {
+      const wire::FrameReader answer((*frame)->bytes());
+      if (auto same = check_version(answer, "the node at " + node().text()); !same) return same;
       take(**frame);
     }
   }

@@ -153,9 +153,6 @@ void Connection::on_end() {
 }
 
 void Connection::carry_out() {
-  for (const auto& [number, why] : std::exchange(actions_.unsupported, {})) {
-    if (const auto queue = queue_of(number)) queue->close(why);
-  }
   for (Actions::Event& event : actions_.events) deliver(event);
   actions_.events.clear();
   for (const auto& text : std::exchange(actions_.warnings, {}))

@@ -14,7 +14,7 @@ namespace {
 // Each member connects to every other member, so the cost for each of them grows with their number.
 constexpr std::ptrdiff_t kMembersWithoutAdvice = 100;
 
-// A mode of a later release counts as the strictest one.
+// An unknown mode counts as the strictest one.
 trust::Mode mode_of(const Listening& listening) {
   return trust::mode_named(listening.security).value_or(trust::Mode::kSecure);
 }
@@ -25,7 +25,7 @@ bool has_credential(const FollowedNode& node) {
 
 bool chooses_address(const NodeOptions& worker) { return worker.lan || !worker.listen.empty(); }
 
-Result<void> check_can_be_leaf(const FollowedNode& node, const NodeOptions& worker) {
+Result<void> check_can_be_leaf(const NodeOptions& worker) {
   const std::pair<const char*, bool> unusable[] = {{"--listen", !worker.listen.empty()},
                                                    {"--lan", worker.lan},
                                                    {"--private", worker.is_private},
@@ -37,11 +37,7 @@ Result<void> check_can_be_leaf(const FollowedNode& node, const NodeOptions& work
                 "listens nowhere; leave out " +
                     std::string(option));
   }
-  if (supports(node.level, Feature::kLeaves)) return {};
-  return fail(Code::kProtocol, "node " + node.name + " runs release " +
-                                   std::string(release_of_level(node.level)) +
-                                   ", which serves no leaves; upgrade that node, or run this "
-                                   "worker without --leaf and with the role node");
+  return {};
 }
 
 Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker) {
@@ -101,7 +97,7 @@ void follow_host(const FollowedNode& node, NodeOptions& worker) {
 }  // namespace
 
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
-  if (auto good = worker.leaf ? check_can_be_leaf(node, worker) : Result<void>(); !good)
+  if (auto good = worker.leaf ? check_can_be_leaf(worker) : Result<void>(); !good)
     return fail(good.error());
   if (auto good = check_can_meet(node, worker); !good) return fail(good.error());
   if (!worker.leaf) follow_users(node, worker);

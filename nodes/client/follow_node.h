@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "core/base/log.h"
-#include "core/wire/protocol_level.h"
 #include "headrace/client.h"
 
 namespace headrace::client {
@@ -30,11 +29,10 @@ struct FollowedNode {
   // and no tags.
   std::string host{};
   std::map<std::string, std::string> tags{};
-  ProtocolLevel level = kProtocolLevel;
 };
 
 // Fills in the options that `worker` leaves open. kInvalid: the node could not connect to a worker
-// with these options. kProtocol: the worker is a leaf, and the node's release serves no leaves.
+// with these options.
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker);
 
 // These two are in options_to_join.cc. The first is options_to_join(), but lets `adjust` read and

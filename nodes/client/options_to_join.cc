@@ -27,9 +27,8 @@ Result<Member> own_member_row(Client& client, Millis timeout) {
   if (!members) return fail(members.error());
   const auto row = std::ranges::find(*members, client.node(), &Member::id);
   if (row != members->end()) return *row;
-  return fail(Code::kProtocol, "node " + client.node_name() +
-                                   " is missing from its own list of members; check that the node "
-                                   "runs a compatible version of Headrace");
+  return fail(Code::kProtocol,
+              "node " + client.node_name() + " is missing from its own list of members");
 }
 
 Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& via,
@@ -41,13 +40,10 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   client::FollowedNode node{.name = client.node_name(),
                             .listening = client.listening(),
                             .on_this_machine = transport::is_own_address(announced->host),
-                            .own_user = ::geteuid(),
-                            .level = client::connection_of(client)->greeting().level()};
+                            .own_user = ::geteuid()};
   node.host = node.on_this_machine ? member->host : client::short_machine_name();
   if (node.on_this_machine) node.tags = member->tags;
   std::string& host = node.listening.host;
-  // An older release may listen on more addresses, but only the announced one is certain.
-  if (host.empty()) host = announced->host;
   if (!needs_address || node.on_this_machine || transport::Endpoint{host}.is_wildcard()) {
     return node;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "nodes/runtime/relay_heartbeat.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
@@ -39,6 +40,18 @@ Result<void> Board::wait_ready(MonoTime deadline) {
       Code::kTimeout,
       "the node is not ready: no node in `join` has sent its full list of members and "
       "registrations yet; check that those nodes are running and use the same cluster name");
+}
+
+void Board::set_refused_node(std::string cause, MonoTime until) {
+  const std::lock_guard lock(mutex_);
+  refused_node_ = std::move(cause);
+  refused_until_ = until;
+}
+
+void Board::add_refused_node(Error& error) const {
+  if (error.code != Code::kTimeout && error.code != Code::kNotFound) return;
+  const std::lock_guard lock(mutex_);
+  if (mono_now() < refused_until_) error.message += "; " + refused_node_;
 }
 
 bool Board::set_revoked(const Error& error) {

@@ -31,6 +31,15 @@ class Board final {
   // kTimeout, kClosed, or the error of check_credential().
   Result<void> wait_ready(MonoTime deadline);
 
+  // `cause` names a node of another protocol version, and counts until `until`.
+  void set_refused_node(std::string cause, MonoTime until);
+  // Adds that cause to kTimeout and kNotFound, because the caller may miss the refused node.
+  template <typename T>
+  Result<T> with_refused_node(Result<T> result) const {
+    if (!result) add_refused_node(result.error());
+    return result;
+  }
+
   // Adds to counters that the node keeps for code on other threads, such as a database relay.
   void count(const MetricList& increments);
   void metrics(MetricList& out) const;
@@ -49,6 +58,8 @@ class Board final {
   void pause(Millis time);
 
  private:
+  void add_refused_node(Error& error) const;
+
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::shared_ptr<const std::vector<Member>> members_ =
@@ -58,6 +69,8 @@ class Board final {
   MetricList counted_;
   std::vector<std::weak_ptr<RelayHeartbeat>> heartbeats_;
   Result<void> credential_;
+  std::string refused_node_;
+  MonoTime refused_until_{};
   bool ready_ = false;
   bool closed_ = false;
 };

@@ -194,6 +194,7 @@ class Loop final : private transport::TransportEvents {
   void act(ReadyNow&) { members_.on_ready(); }
   void act(RevocationsChanged&);
   void act(IncarnationNeeded& action);
+  void act(NodeRefused& action) { parts_.board.set_refused_node(std::move(action.cause), now_.mono + RefusedPeers::kRememberedFor); }
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
   void probe_readers();

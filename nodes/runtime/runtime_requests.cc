@@ -41,8 +41,8 @@ Result<bool> Runtime::try_request(const OutgoingEvent& event, bool all,
       std::exchange(request->done, nullptr)(std::move(replies));
     });
   };
-  const auto number = begin_request(event, all, [open, finish](Result<std::vector<RawAnswer>> answers) {
-    finish(open, std::move(answers).map(to_replies));
+  const auto number = begin_request(event, all, [this, open, finish](Result<std::vector<RawAnswer>> answers) {
+    finish(open, board_.with_refused_node(std::move(answers)).map(to_replies));
   });
   if (!number) return fail(number.error());
   open->on_stop.watch(given_up, [node = weak_from_this(), weak = std::weak_ptr(open), finish, id = *number] {
@@ -74,7 +74,7 @@ Result<std::vector<Reply>> Runtime::request(const OutgoingEvent& event, bool all
     plane_->forget_request(*number);
     return fail(Code::kTimeout, "the wait was interrupted");
   }
-  auto told = answers.get();
+  auto told = board_.with_refused_node(answers.get());
   if (!told) return fail(told.error());
   return to_replies(std::move(*told));
 }

@@ -131,7 +131,8 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
                                 .progress = "p",
                                 .namesakes = {kOne},
                                 .unmet_stores = {kTwo},
-                                .served_stores = {{kTwo, "a", "e"}}};
+                                .served_stores = {{kTwo, "a", "e"}},
+                                .refused_peers = {{kOne, "a", "c"}}};
   CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
   const auto job = JobId::from_raw(kTwo.raw());
   const call::ProgressReport progress{

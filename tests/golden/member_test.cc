@@ -63,12 +63,16 @@ TEST_CASE("The messages of leaves have the bytes of the specification") {
 }
 
 TEST_CASE("A frame's head and what follows have the bytes of the specification") {
-  FrameBuilder builder({1, cluster_hash("default"), kOne, 1000, kTwo, 2000});
+  FrameBuilder builder({7, cluster_hash("default"), kOne, 1000, kTwo, 2000});
   const auto hello = test::encoded(5, call::Hello{});
   builder.append(hello);
-  CHECK(to_hex(builder.take()) == to_hex(golden("frame")));
+  Bytes expected = golden("frame"), release;
+  Writer(release).text(Release::own().name);
+  expected.replace(expected.size() - hello.size() - 6, 6, release);
+  CHECK(to_hex(builder.take()) == to_hex(expected));
   FrameReader reader(golden("frame"));
-  CHECK(reader.head() == FrameHead{1, 0xebada5168620c5fe, kOne, 1000, kTwo, 2000});
+  CHECK(reader.head() == FrameHead{7, 0xebada5168620c5fe, kOne, 1000, kTwo, 2000});
+  CHECK(reader.release() == Release{7, "0.7.0"});
   CHECK(reader.next() == hello);
   CHECK_FALSE(reader.next());
   CHECK(reader.ok());

@@ -88,21 +88,22 @@ TEST_CASE("The calls of replica sets have the bytes of the specification") {
   check_replica_call("call_view_replica", call::ViewReplica{kOne});
   check_replica_call("call_change_replicas",
                      ChangeReplicas{kOne, ChangeReplicas::How::kPromote, "s", {{kTwo, "h"}}, 1});
-  check_replica_body("replica_view_body",
-                     ReplicaView{ReplicaView::State::kBackup,
-                                 "x",
-                                 kOne,
-                                 "s",
-                                 3,
-                                 call::SetPhase::kActive,
-                                 4,
-                                 6,
-                                 kTwo,
-                                 false,
-                                 true,
-                                 {{kTwo, "h", true, false, true, false, 7, 8, "t", 9, 10, {kOne}, false, true}},
-                                 5,
-                                 "p"});
+  check_replica_body(
+      "replica_view_body",
+      ReplicaView{ReplicaView::State::kBackup,
+                  "x",
+                  kOne,
+                  "s",
+                  3,
+                  call::SetPhase::kActive,
+                  4,
+                  6,
+                  kTwo,
+                  false,
+                  true,
+                  {{kTwo, "h", true, false, true, false, 7, 8, "t", 9, 10, {kOne}, false, true}},
+                  5,
+                  "p"});
 }
 
 }  // namespace headrace::wire

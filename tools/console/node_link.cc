@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/reason.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/endpoint_list.h"
 
@@ -59,7 +60,8 @@ Error NodeLink::lost(const Error& why) {
   was_lost_ = true;
   if (closed_) return {Code::kClosed, "the console is shutting down"};
   const bool has_fallbacks = client::endpoints_of(options_).value().size() > 1;
-  if (why.code == Code::kForbidden || has_fallbacks) return why;
+  if (why.code == Code::kForbidden || why.reason == Reason::kOtherVersion || has_fallbacks)
+    return why;
   return {Code::kUnreachable, "the console's node " + session_.client->node_name() + " at " +
                                   options_.endpoint +
                                   " does not answer; check that node, or start the console again "

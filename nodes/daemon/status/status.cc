@@ -12,6 +12,7 @@
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
 #include "nodes/daemon/status/status_troubles.h"
+#include "nodes/daemon/status/status_versions.h"
 #include "nodes/daemon/status/status_workflows.h"
 
 namespace headrace::status {
@@ -230,7 +231,7 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   sort_in(find_troubles(survey, status.queues, criteria));
   for (const auto find :
        {find_failing_workers, find_security_troubles, find_single_disk_work, find_stuck_workflows,
-        find_table_troubles, find_unserved_leaves, find_separate_stores})
+        find_table_troubles, find_unserved_leaves, find_separate_stores, find_other_versions})
     sort_in(find(survey, criteria));
   add_stalls(survey, criteria, status);
   for (Trouble& trouble : status.troubles) fit_service_commands(survey, trouble);

@@ -118,7 +118,7 @@ def vectors() -> dict[str, bytes]:
 
 
 EXPECTED = {
-    "frame": [[1, 0xEBADA5168620C5FE, ONE, 1000, TWO, 2000], [101, 5]],
+    "frame": [[1, 0xEBADA5168620C5FE, ONE, 1000, TWO, 2000, 7, "0.7.0"], [101, 5]],
     "hello": [[1, 7, ALIVE, None]],
     "hello_from_anywhere": [[1, 7, [0, ONE, [1000, 0], 5, [*ABOUT, ["10.0.0.1", "fe80::1%eth0"], 9]], None]],
     "hello_ack": [[2, 7, ALIVE, [2, TWO, [2000, 1], ONE]]],

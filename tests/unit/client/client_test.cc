@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <future>
 
+#include "core/base/reason.h"
 #include "core/call/job/info_codec.h"
 #include "core/value/value_codec.h"
 #include "fake_node.h"
@@ -56,25 +57,25 @@ TEST_CASE("a node that says nothing is unreachable once the time is over") {
   CHECK(client.error().code == Code::kUnreachable);
 }
 
-TEST_CASE("a released node has no revocations, and does not tell how it listens") {
-  FakeNode node({}, answer_none);
-  auto client = connect_to(node);
-  CHECK(client.listening().host.empty());
-  CHECK(client.listening().security == "plain");
-  const auto done = client.revoke({Bytes(100, 'r')});
-  REQUIRE_FALSE(done.has_value());
-  CHECK_THAT(done.error().message, Catch::Contains("runs release 0.1 or 0.2"));
+TEST_CASE("a node of another protocol version is refused at once, with the releases and the remedy") {
+  const FakeNode newer({.version = wire::kProtocolVersion + 1}, answer_none);
+  const FakeNode other({.id = 2, .version = wire::kProtocolVersion + 1}, answer_none);
+  const auto endpoints = GENERATE_REF(newer.endpoint(), newer.endpoint() + "," + other.endpoint());
+  const auto check = [](const Error& error) {
+    CHECK(error.code == Code::kUnreachable);
+    CHECK(error.reason == Reason::kOtherVersion);
+    CHECK_THAT(error.message, Catch::Contains("different protocol versions; upgrade this program"));
+  };
+  const ClientOptions options{.endpoint = endpoints, .timeout = std::chrono::hours{1}};
+  check(Client::connect(options).error());
+  auto lazy = client::connect_on_demand(options, false).value();
+  for (int i = 0; i < 2; ++i) check(lazy.members(options.timeout).error());
 }
 
-TEST_CASE("a call for another node's outbox that was made offline never reaches a released node") {
-  FakeNode node({}, answer_all);
-  const auto offline = client::connect_on_demand({.endpoint = node.endpoint(), .timeout = kDeadline}, false);
-  REQUIRE(offline.has_value());
-  const call::ChangeOutbox discard{.how = call::ChangeOutbox::How::kDiscard, .at = NodeId::from_halves(7, 2)};
-  const auto done = client::connection_of(*offline)->ask(discard, runtime::fixed_deadline(kDeadline));
-  REQUIRE_FALSE(done.has_value());
-  CHECK_THAT(done.error().message, Catch::Contains("cannot reach the outbox of another node"));
-  CHECK(node.seen(call::ChangeOutbox::kKind).empty());
+TEST_CASE("a client passes over a node of another protocol version") {
+  const FakeNode newer({.version = wire::kProtocolVersion + 1}, answer_none);
+  const FakeNode same({.id = 2}, answer_all);
+  CHECK(Client::connect({.endpoint = newer.endpoint() + "," + same.endpoint()})->node() == same.id());
 }
 
 TEST_CASE("a list of revocations that no node could read is refused") {

@@ -52,7 +52,7 @@ class FakeNode final : private transport::TransportEvents {
     std::uint16_t port = 0;
     std::string cluster = "default";
     bool says_hello = true;
-    bool is_current = false;  // Otherwise it greets like a released node.
+    std::uint16_t version = wire::kProtocolVersion;
     std::function<void(const call::Hello&, Greeting&)> describe{};  // Changes each greeting.
   };
 
@@ -81,7 +81,7 @@ class FakeNode final : private transport::TransportEvents {
   }
   void send_bytes(const transport::RoutingId& to, BytesView message) {
     held_
-        .try_emplace(to, wire::FrameHead{wire::kProtocolVersion,
+        .try_emplace(to, wire::FrameHead{options_.version,
                                          wire::cluster_hash(options_.cluster),
                                          id(),
                                          options_.incarnation,
@@ -174,9 +174,8 @@ class FakeNode final : private transport::TransportEvents {
 
   void greet(const SeenCall& call) {
     Greeting greeting{id(), options_.incarnation, "fake", options_.cluster,
-                            transport_.data_endpoint().text(), true, options_.is_current, options_.is_current};
-    greeting.has_security = options_.is_current;
-    greeting.owner = id();  // Only a current node sends this field.
+                            transport_.data_endpoint().text(), true};
+    greeting.owner = id();
     if (options_.describe) options_.describe(call.as<call::Hello>(), greeting);
     reply(call, call::to_body(headrace::Answer(greeting), {}).value());
   }

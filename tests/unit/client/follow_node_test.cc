@@ -54,7 +54,7 @@ TEST_CASE("a worker with a credential listens securely, and migrates if its node
       {"plain+migrate", true},
       {"secure+migrate", true},
       {"secure", false},
-      {"a mode of a later release", false},
+      {"an unknown mode", false},
   }));
   const auto worker =
       follow_node({.listening = {.host = "*", .security = mode}, .default_credential = "/paired"},
@@ -117,18 +117,17 @@ TEST_CASE("a leaf with a default credential follows a plain node only on loopbac
   CHECK(follow_node(node, {.insecure = true, .leaf = true}));
 }
 
-TEST_CASE("a leaf refuses the options for listening, and a node of an older release") {
-  const auto refusal = [](ProtocolLevel level, NodeOptions leaf) {
+TEST_CASE("a leaf refuses the options for listening") {
+  const auto refusal = [](NodeOptions leaf) {
     leaf.leaf = true;
-    const auto refused = follow_node({.listening = {.host = "127.0.0.1"}, .level = level}, leaf);
+    const auto refused = follow_node({.listening = {.host = "127.0.0.1"}}, leaf);
     REQUIRE_FALSE(refused);
     return refused.error().message;
   };
-  CHECK_THAT(refusal(kProtocolLevel, {.listen = "tcp://*:1"}), Catch::EndsWith("out --listen"));
-  CHECK_THAT(refusal(kProtocolLevel, {.lan = true}), Catch::EndsWith("out --lan"));
-  CHECK_THAT(refusal(kProtocolLevel, {.is_private = true}), Catch::EndsWith("out --private"));
-  CHECK_THAT(refusal(kProtocolLevel, {.allow_users = {"ada"}}), Catch::EndsWith("--allow-user"));
-  CHECK_THAT(refusal(3, {}), Catch::Contains("release 0.3, which serves no leaves"));
+  CHECK_THAT(refusal({.listen = "tcp://*:1"}), Catch::EndsWith("out --listen"));
+  CHECK_THAT(refusal({.lan = true}), Catch::EndsWith("out --lan"));
+  CHECK_THAT(refusal({.is_private = true}), Catch::EndsWith("out --private"));
+  CHECK_THAT(refusal({.allow_users = {"ada"}}), Catch::EndsWith("--allow-user"));
 }
 
 TEST_CASE("a worker is advised to be a leaf if over 100 members are alive") {

@@ -60,9 +60,8 @@ std::vector<NewJob> jobs_seen(test::FakeNode& node) {
 
 }  // namespace
 
-TEST_CASE("A client joins adds for a current node only, and each add gets its own result") {
+TEST_CASE("A client joins adds, and each add gets its own result") {
   constexpr std::size_t kAdds = 600;
-  const bool is_current = GENERATE(true, false);
   const auto answer = [](test::FakeNode& self, const test::SeenCall& seen) {
     const auto add = seen.as<call::AddJobs>();
     Added added;
@@ -73,7 +72,7 @@ TEST_CASE("A client joins adds for a current node only, and each add gets its ow
     if (!add.joined && !added.refused.empty()) return self.refuse(seen, Code::kFull, "no room");
     self.reply(seen, call::to_bytes(added));
   };
-  test::FakeNode node({.is_current = is_current}, answer);
+  test::FakeNode node({}, answer);
   Burst burst(node);
   for (std::size_t i = 0; i < kAdds; ++i) burst.add(std::to_string(i));
   burst.go();
@@ -85,11 +84,11 @@ TEST_CASE("A client joins adds for a current node only, and each add gets its ow
     REQUIRE((i == 7 ? burst.result(i).error().code == Code::kFull
                     : burst.result(i).value() == jobs[i].id));
   }
-  CHECK((node.seen(call::AddJobs::kKind).size() < kAdds / 2) == is_current);
+  CHECK(node.seen(call::AddJobs::kKind).size() < kAdds / 2);
 }
 
 TEST_CASE("Each joined add keeps its timeout, and its error names its own job") {
-  test::FakeNode node({.is_current = true}, answer_first_only);
+  test::FakeNode node({}, answer_first_only);
   Burst burst(node);
   burst.add("patient");
   for (const char* topic : {"a", "b", "c"}) burst.add(topic, Millis{300});
@@ -102,29 +101,6 @@ TEST_CASE("Each joined add keeps its timeout, and its error names its own job") 
     CHECK_THAT(error.message, Catch::Contains(jobs_seen(node).at(i).id.value().hex()));
   }
   CHECK((!burst.has_result(0) && !burst.has_result(4)));
-}
-
-TEST_CASE("A client splits its joined adds when the node comes back as a released one") {
-  constexpr std::size_t kAdds = 20;
-  const test::ReservedPort reserved;
-  std::optional<test::FakeNode> node;
-  node.emplace(test::FakeNode::Options{.port = reserved.port, .is_current = true},
-               answer_first_only);
-  Burst burst(*node);
-  for (std::size_t i = 0; i < kAdds; ++i) burst.add(std::to_string(i));
-  burst.go();
-  REQUIRE(node->wait_for(call::AddJobs::kKind, 2));
-  const auto first_id = jobs_seen(*node).at(0).id;
-  node.emplace(test::FakeNode::Options{.incarnation = 2, .port = reserved.port},
-               [](test::FakeNode& self, const test::SeenCall& seen) { self.reply(seen); });
-  for (std::size_t i = 0; i < kAdds; ++i) REQUIRE(burst.result(i));
-  CHECK((burst.result(0).value() == first_id));
-  for (const auto& seen : node->seen(call::AddJobs::kKind)) {
-    const auto add = seen.as<call::AddJobs>();
-    CHECK((add.repeat && !add.joined && add.jobs.size() == 1));
-  }
-  const auto jobs = jobs_seen(*node);
-  for (std::size_t i = 0; i < kAdds; ++i) CHECK(jobs.at(i).topic == std::to_string(i));
 }
 
 }  // namespace headrace

@@ -21,15 +21,12 @@ struct OwnerSite {
   OwnerSite(std::uint64_t id, bool uses_set)
       : in_set(uses_set),
         node({.id = id,
-              .is_current = true,
               .describe = [this](const auto& hello, auto& greeting) { describe(hello, greeting); }},
              [this](test::FakeNode& self, const test::SeenCall& seen) {
                if (answers) self.reply(seen);
              }) {}
 
   void describe(const call::Hello& hello, Greeting& greeting) const {
-    greeting.has_security = true;
-    greeting.stated_level = kProtocolLevel;
     greeting.owner_is_set = in_set;
     greeting.owner = greeting.owner_is_set ? main_set() : greeting.id;
     greeting.owner_name = greeting.owner_is_set ? "main" : "";

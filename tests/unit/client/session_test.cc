@@ -2,8 +2,10 @@
 #include "core/client/session.h"
 
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "core/base/reason.h"
+#include "core/wire/member.h"
 #include "virtual_node.h"
 
 namespace headrace::client::testing {
@@ -259,19 +261,24 @@ TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
   CHECK(client.out.completions.empty());
 }
 
-TEST_CASE("A subscription with an evaluator ends at an older node, and is not sent there") {
+TEST_CASE("Calls and subscriptions end when the only node returns with another protocol version") {
   Driver client({"a"});
-  Greeting node = single_disk(1);
-  client.move_to(0, node);
-  client.session.remember_subscription(1, {.topic = "a", .evaluator = "@e 80 "});
-  client.session.remember_subscription(2, {.topic = "a"});
-  client.begin(add_request());  // An overdue call makes the session say hello.
-  ++node.incarnation;
-  node.stated_level = 4;
-  client.greet(1000, node);
-  CHECK(client.others().size() == 1);
-  REQUIRE(client.out.unsupported.size() == 1);
-  CHECK(client.out.unsupported.at(1).code == Code::kUnreachable);
+  client.move_to(0, single_disk(1));
+  client.session.remember_subscription(1, {.topic = "a"});
+  client.begin(add_request());
+  client.begin({call::ListMembers{}});
+  wire::FrameBuilder frames({.version = wire::kProtocolVersion + 1, .sender = id_of(1)});
+  frames.append(wire::encode_member(wire::Nack{}));
+  client.session.on_frame({kStart, {}}, frames.take(), client.out);
+  REQUIRE(client.out.refusal);
+  CHECK(client.out.refusal->reason == Reason::kOtherVersion);
+  std::set<Code> codes;
+  for (const Completion& completion : client.out.completions) {
+    codes.insert(error_of(completion).code);
+    CHECK_THAT(error_of(completion).message, Catch::Contains("different protocol versions"));
+  }
+  CHECK(codes == std::set{Code::kOutcomeUnknown, Code::kUnreachable});
+  CHECK_FALSE(client.session.is_in_use());
 }
 
 TEST_CASE("An open add is repeated at a restarted node only when that node names the same owner") {
@@ -412,22 +419,6 @@ TEST_CASE("An add for a set waits at a single disk until that node leads to the 
   client.session.tick(at_ms(1000), client.out);
   CHECK(client.adds().size() == 1);
   CHECK(client.out.completions.empty());
-}
-
-TEST_CASE("A session splits its joined adds for a node of release 0.2, in their order") {
-  Driver client({"a"});
-  Greeting node = single_disk(1);
-  client.move_to(0, node);
-  for (int i = 0; i < 3; ++i) client.begin(add_request(kNever, true));
-  client.session.tick(kStart, client.out);
-  REQUIRE(client.adds().size() == 1);
-  ++node.incarnation;
-  node.stated_level = 2;
-  client.greet(1000, node);
-  const auto sent = client.adds();
-  REQUIRE(sent.size() == 3);
-  for (std::size_t i = 0; i < 3; ++i)
-    CHECK(sent[i].add.jobs.at(0).id == JobId::from_halves(9, i + 1));
 }
 
 TEST_CASE("A break ends an event that was sent, and closing ends all other calls") {

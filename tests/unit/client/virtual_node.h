@@ -15,10 +15,9 @@ inline constexpr MonoTime kStart{std::chrono::hours{1}};
 inline MonoTime at_ms(Millis::rep millis) { return kStart + Millis{millis}; }
 inline NodeId id_of(std::uint64_t number) { return NodeId::from_halves(7, number); }
 
-// A node of the current release that stores its jobs at node `owner`.
+// A node that stores its jobs at node `owner`.
 inline Greeting node_with_owner(std::uint64_t id, std::uint64_t owner) {
-  Greeting node{id_of(id), 1, "n" + std::to_string(id), "default", "data", true, true, true, true};
-  node.stated_level = kProtocolLevel;
+  Greeting node{id_of(id), 1, "n" + std::to_string(id), "default", "data", true};
   node.owner = id_of(owner);
   if (owner != id) node.owner_name = "n" + std::to_string(owner);
   return node;

@@ -52,8 +52,7 @@ struct MachinePair {
     subscriber.tick(now.mono);
     subscriber.collect(now);
     const auto output = subscriber.take_output(now.mono);
-    if (output.advert)
-      REQUIRE(publisher.set_member(subscriber_id, 1, *output.advert, now.mono));
+    if (output.advert) REQUIRE(publisher.set_member(subscriber_id, 1, *output.advert, now.mono));
     for (const auto& [to, message] : output.control)
       publisher.receive(subscriber_id, 1, message, {}, now);
     publisher.invariants();

@@ -22,7 +22,6 @@ Update alive(std::uint64_t n) {
   about.tags = {{"rack", "b"}, {"zone", "north"}};
   about.has_store = true;
   about.reopened = n % 2 == 1;
-  about.protocol_max = 3;
   Update update;
   update.id = id_of(n);
   update.numbers = {1'700'000'000'000 + n, n};

@@ -184,26 +184,6 @@ TEST_CASE("a node that others do not know is known again after its first ping") 
   CHECK(cluster.run_until(10s, [&] { return cluster.agreed(); }));
 }
 
-TEST_CASE("a node of another protocol version is refused with a reason") {
-  Cluster cluster(27);
-  cluster.start(0);
-  auto about = std::make_shared<wire::Description>();
-  about->control_endpoint = "tcp://10.0.0.9";
-  about->protocol_min = about->protocol_max = 9;
-  wire::Hello hello;
-  hello.round = 5;
-  hello.self.id = NodeId::from_halves(9, 9);
-  hello.self.numbers.incarnation = 1;
-  hello.self.about = about;
-  REQUIRE(cluster[0]->receive(cluster.now, hello.self.id, wire::encode_member(hello)));
-  const auto outputs = cluster[0]->take_outputs();
-  REQUIRE(outputs.size() == 1);
-  const auto reply = wire::decode_member(std::get<SendMember>(outputs[0]).message);
-  REQUIRE(std::holds_alternative<wire::Reject>(*reply));
-  CHECK(std::get<wire::Reject>(*reply).reason == wire::RejectReason::kVersion);
-  CHECK(cluster[0]->members().size() == 1);
-}
-
 TEST_CASE("a refusal by a discovered node is logged once, unless the node is of another cluster") {
   Cluster cluster(27);
   cluster.start(0);

@@ -11,6 +11,6 @@ headrace_test(unit_peer REGULAR_CASES LABELS cpu ci COST 130
           succession/unreadable_batch_test.cc
           worker_role_test.cc workflow_test.cc recovery/lost_stores_test.cc
           quick_jobs_test.cc lookup_test.cc progress_test.cc set_operations_test.cc
-          recovery/forgotten_worker_test.cc recovery/slow_link_test.cc limited_places_test.cc
+          recovery/forgotten_worker_test.cc recovery/slow_link_test.cc limited_places_test.cc other_version_test.cc
   ALONE settings_test.cc
   LIBRARIES headrace_core_peer)

@@ -61,7 +61,8 @@ TEST_CASE("the history reaches back an hour and is bounded") {
     log.record(now, {.events = {.published = i}}, {});
   }
   call::NodeHistory history;
-  REQUIRE(call::from_bytes(call::to_bytes(log.history(now, {.events = {.published = 999}})), history));
+  REQUIRE(
+      call::from_bytes(call::to_bytes(log.history(now, {.events = {.published = 999}})), history));
   CHECK(history.samples.size() == limits::kHistorySamples + 1);
   CHECK(history.samples.front().events.published == 1);
   CHECK(history.samples.front().age > std::chrono::hours{1});

@@ -258,18 +258,6 @@ TEST_CASE_METHOD(LeafWorld,
   CHECK(leaf.peer->ready());
 }
 
-TEST_CASE_METHOD(LeafWorld, "A leaf does not dial a store of release 0.3, and warns once") {
-  configure = [](PeerConfig& config) { config.advertised_level = 3; };
-  const TestPeer& older = add(2, true);
-  configure = {};
-  meet();
-  const TestPeer& leaf = leaf_worker(3);
-  CHECK(leaf.peer->ready());
-  advance(30s);
-  CHECK_FALSE(leaf.reached.contains(older.id()));
-  CHECK(logged(leaf, "node node-2 runs release 0.3") == 1);
-}
-
 TEST_CASE_METHOD(LeafWorld, "A leaf names the reason why it cannot join") {
   const auto [cluster, seed, reason] = GENERATE(table<std::string, std::string, std::string>(
       {{"other", "c1", "it belongs to the cluster"}, {"default", "c9", "no node answers there"}}));

@@ -146,6 +146,10 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
                        config.incarnation,
                        {},
                        0};
+  const auto frame_for = [&](const TestPeer* to, const Bytes& message) {
+    if (to->has_other_version != one.has_other_version) ++from.version;
+    return framed(from, {message});
+  };
   if (auto* send = std::get_if<Send>(&action)) {
     seen.emplace_back(send->to, send->message);
     from.receiver = send->to;
@@ -161,20 +165,20 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     const Bytes& route = reach->second.route;
     auto* to = route.empty() ? at_endpoint(reach->second.control) : at_route(route);
     if (connects(one, to, send->lane)) {
-      wire_.push_back({to, framed(from, {send->message}), send->lane,
+      wire_.push_back({to, frame_for(to, send->message), send->lane,
                        config.is_leaf() ? one.routes.at(send->to) : Bytes{}, one.identity});
     }
   } else if (auto* mail = std::get_if<SendEndpoint>(&action)) {
     auto* to = at_endpoint(mail->endpoint);
     from.receiver = mail->to;
     if (connects(one, to, wire::Lane::kControl)) {
-      wire_.push_back({to, framed(from, {mail->message}), wire::Lane::kControl,
+      wire_.push_back({to, frame_for(to, mail->message), wire::Lane::kControl,
                        Bytes(config.is_leaf() ? config.id.raw() : BytesView{}), one.identity});
     }
   } else if (auto* client = std::get_if<SendClient>(&action)) {
     one.to_clients[client->routing_id].push_back(client->message);
     if (auto* leaf = at_route(client->routing_id); connects(one, leaf, wire::Lane::kControl))
-      wire_.push_back({leaf, framed(from, {client->message}), wire::Lane::kControl});
+      wire_.push_back({leaf, frame_for(leaf, client->message), wire::Lane::kControl});
   } else if (auto* reach = std::get_if<Reach>(&action)) {
     one.reached[reach->node] = *reach;
     if (config.is_leaf()) one.routes.try_emplace(reach->node, "route-" + std::to_string(++last_route_));

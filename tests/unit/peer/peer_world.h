@@ -46,6 +46,7 @@ struct TestPeer {
   bool disk_stands_still = false, reads_stand_still = false;
   decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
+  bool has_other_version = false;  // It and the other peers see each other's frames as of the next version.
   bool frozen = false;  // It takes no turns, and its frames wait.
   Micros clock_ahead{0};
   Nanos slept{0};  // Its monotonic clock has missed this time.

@@ -58,11 +58,13 @@ TEST_CASE("a head's bytes are those of the protocol") {
   head.sender = NodeId::from_halves(0, 1);
   head.sender_incarnation = 5;
   CHECK(to_hex(encoded(head)) ==
-        "9601cf0102030405060708"
+        "9801cf0102030405060708"
         "c41000000000000000000000000000000001"
         "05"
         "c41000000000000000000000000000000000"
-        "00");
+        "00"
+        "07" +
+            to_hex(static_cast<char>(0xa0 | Release::own().name.size()) + Release::own().name));
 }
 
 TEST_CASE("a frame gives back its head and its messages in order") {
@@ -89,9 +91,10 @@ TEST_CASE("a message written in place equals one appended as bytes") {
 
 TEST_CASE("the largest head has the announced size and a frame without messages is good") {
   FrameHead head = some_head();
-  head.version = head.cluster = head.sender_incarnation = UINT64_MAX;
+  head.version = UINT16_MAX;
+  head.cluster = head.sender_incarnation = UINT64_MAX;
   const auto bytes = encoded(head);
-  CHECK(bytes.size() == kHeadBytes);
+  CHECK(bytes.size() == kHeadBytes - kReleaseBytes + Release::own().name.size());
   FrameReader in(bytes);
   CHECK(in.head() == head);
   CHECK_FALSE(in.next());
@@ -100,7 +103,7 @@ TEST_CASE("the largest head has the announced size and a frame without messages 
 
 TEST_CASE("fields that a newer version appends to the head are passed over") {
   Bytes frame = encoded(some_head());
-  frame[0] = static_cast<char>(0x90 | 8);
+  frame[0] = static_cast<char>(0x90 | 10);
   Writer out(frame);
   out.array(2).u64(1).text("new");
   out.boolean(true);

@@ -4,6 +4,7 @@
 #include <iostream>
 #include <sstream>
 
+#include "core/base/reason.h"
 #include "nodes/client/connection.h"
 #include "nodes/daemon/status/status_json.h"
 #include "nodes/daemon/status/status_syncs.h"
@@ -102,7 +103,9 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
 
 int print_status(const Options& options, const Result<status::Status>& all) {
   if (!all) {
-    const char* verdict = all.error().code == Code::kForbidden ? "REFUSED" : "NO ANSWER";
+    const bool is_refused =
+        all.error().code == Code::kForbidden || all.error().reason == Reason::kOtherVersion;
+    const char* verdict = is_refused ? "REFUSED" : "NO ANSWER";
     std::cout << (options.json() ? line({{"status", "unknown"}}) : verdict) << std::endl;
     failure(all.error());
     return kNoAnswer;

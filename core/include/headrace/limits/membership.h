@@ -35,5 +35,7 @@ inline constexpr std::size_t kLeafViewBytes = 1 << 20;
 // The stores that a node keeps trying after a day's absence, and that a worker passes on. Programs
 // with temporary data directories end without retiring, so the oldest entries must give way.
 inline constexpr std::size_t kRememberedStores = 64;
+// The peers of another protocol version that a node logs and reports at a time. It refuses all.
+inline constexpr std::size_t kRefusedPeers = 32;
 
 }  // namespace headrace::limits

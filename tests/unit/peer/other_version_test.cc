@@ -1,0 +1,118 @@
+// Nodes, leaves and clients of another protocol version are refused, and everybody learns why.
+#include <algorithm>
+
+#include "core/call/report_calls.h"
+#include "core/wire/call.h"
+#include "headrace/limits/membership.h"
+#include "tests/unit/peer/job_world.h"
+
+namespace headrace {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct VersionWorld : JobWorld {
+  static std::size_t logged(const TestPeer& one, std::string_view text) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        one.notes, [&](const std::string& note) { return note.find(text) != std::string::npos; }));
+  }
+
+  std::vector<call::NodeReport::RefusedPeer> refused_by(TestPeer& one) {
+    const auto number = next_call();
+    one.peer->ask(now, number, call::ReadReport{}, now.mono + 1s);
+    settle();
+    call::NodeReport report;
+    REQUIRE(call::from_bytes(std::get<Bytes>(one.answers.at(number).value()), report));
+    return report.refused_peers;
+  }
+
+  // Returns the answer to the hello of a client with the next protocol version.
+  wire::AnswerMessage greet_as(const std::string& user) {
+    Bytes hello;
+    call::Any call = call::Hello{user};
+    encode(hello, 5, call, false, {});
+    owner.to_clients["client"].clear();
+    frame(owner, framed({.version = wire::kProtocolVersion + 1}, {hello}), "client");
+    settle();
+    REQUIRE(owner.to_clients["client"].size() == 1);
+    wire::Reader in(owner.to_clients["client"].front());
+    in.array(UINT32_MAX);
+    REQUIRE(in.u64() == wire::number(wire::Kind::kAnswer));
+    wire::AnswerMessage answer;
+    REQUIRE(decode(in, answer));
+    return answer;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("A version conflict names both releases, and the older program as the one to upgrade") {
+  const wire::Release unstated, older{7, "0.7.1"}, newer{8, "0.9.0"};
+  CHECK(wire::version_conflict("a", older, "b", newer) ==
+        "a runs Headrace 0.7.1 and b runs 0.9.0, which have different protocol versions; "
+        "upgrade a to 0.9.0");
+  CHECK(wire::version_conflict("a", older, "b", unstated) ==
+        "a runs Headrace 0.7.1 and b runs 0.6 or earlier, which have different protocol versions; "
+        "upgrade b to 0.7.1");
+}
+
+TEST_CASE_METHOD(VersionWorld, "A node or leaf of another version is refused, and both log once") {
+  const bool is_leaf = GENERATE(false, true);
+  TestPeer& other = is_leaf ? add_leaf(2) : add(2, false);
+  other.has_other_version = true;
+  settle();  // No timer has fired.
+  CHECK(logged(owner, is_leaf ? "leaf " + other.id().hex() : "node node-2 at c2 runs") == 1);
+  CHECK(logged(other, "at c1 runs Headrace") == 1);
+
+  const auto add = next_call();
+  other.peer->ask(now, add, call::AddJobs{false, {new_job()}}, now.mono + 5s);
+  advance(5min);
+  CHECK_THAT(other.answers.at(add).error().message, Catch::Contains("different protocol versions"));
+  for (TestPeer* one : {&owner, &other}) {
+    CHECK(one->peer->members(now).size() == 1);
+    CHECK(one->notes.size() == 1);
+    CHECK(refused_by(*one).size() == 1);
+  }
+}
+
+TEST_CASE_METHOD(VersionWorld, "A member that was learned by gossip returns with another version") {
+  TestPeer& member = add(2, false);
+  TestPeer& store = add(3, true);
+  meet();
+  store.has_other_version = true;
+  REQUIRE(restart(store));
+  REQUIRE(
+      until([&] { return member.peer->live_members() == 2 && owner.peer->live_members() == 2; }));
+  CHECK(logged(member, "node node-3") >= 1);
+  CHECK(refused_by(member).at(0).id == store.id());
+  CHECK(store.peer->live_members() == 1);
+
+  store.has_other_version = false;
+  REQUIRE(restart(store));
+  meet();
+  CHECK(refused_by(member).empty());
+  CHECK(refused_by(owner).empty());
+}
+
+TEST_CASE_METHOD(VersionWorld,
+                 "A client of another version is refused, and reported for a minute") {
+  const auto answer = greet_as("ada\n");
+  CHECK(answer.call == 5);
+  CHECK(answer.code == static_cast<std::uint8_t>(Code::kUnreachable));
+  CHECK_THAT(std::string(answer.message), Catch::Contains("different protocol versions"));
+  CHECK(logged(owner, "a client of ada") == 1);
+  CHECK(logged(owner, "\n") == 0);
+  advance(59s);
+  CHECK(refused_by(owner).size() == 1);
+  advance(1s);
+  CHECK(refused_by(owner).empty());
+}
+
+TEST_CASE_METHOD(VersionWorld, "A node refuses any number of clients, and reports the first ones") {
+  for (std::size_t i = 0; i <= limits::kRefusedPeers; ++i)
+    CHECK(greet_as(std::to_string(i)).code != 0);
+  CHECK(refused_by(owner).size() == limits::kRefusedPeers);
+  CHECK(logged(owner, "a client of") == limits::kRefusedPeers);
+}
+
+}  // namespace headrace
