@@ -408,12 +408,8 @@ void CallRouter::metrics(MetricList& out) const {
 void CallRouter::overdue(Ticket ticket) {
   const PendingCalls::Entry& call = pending_calls_.at(ticket);
   const bool asked = call.state == PendingCalls::State::kAsked;
-  if (call.state == PendingCalls::State::kToAsk) {
-    Error why = routing_.why_not_asked(call);
-    if (const auto refused = node_.refused.as_cause(turn_.mono); !refused.empty())
-      why.message = fit_text(why.message + "; " + refused, limits::kErrorBytes);
-    return close_call(ticket, fail(std::move(why)));
-  }
+  if (call.state == PendingCalls::State::kToAsk)
+    return close_call(ticket, fail(routing_.why_not_asked(call)));
   if (call.adds) abandoned_add_ = std::max(abandoned_add_, call.sent);
   if (call.joined && call.ids.size() > 1)
     return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));

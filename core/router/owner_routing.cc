@@ -180,27 +180,31 @@ bool OwnerRouting::is_held_back(const PendingCalls::Entry& call) const {
 }
 
 Error OwnerRouting::why_not_asked(const PendingCalls::Entry& call) const {
-  if (const auto trouble = owner_trouble(call); !trouble.empty()) {
-    return {Code::kUnreachable,
-            fit_text("the call was not sent, because " + trouble, limits::kErrorBytes)};
-  }
+  // The missing owner may be a node that has another protocol version.
+  const auto error = [this](Code code, std::string why) {
+    const auto refused = node_.refused.as_cause(node_.turn.mono);
+    if (!refused.empty()) why += "; " + refused;
+    return Error{code, fit_text(why, limits::kErrorBytes)};
+  };
+  if (const auto trouble = owner_trouble(call); !trouble.empty())
+    return error(Code::kUnreachable, "the call was not sent, because " + trouble);
   if (choice_.knows_nobody()) {
-    return {Code::kNoStore,
-            "this node has no data directory and knows no node that has one: "
-            "give it `data`, or `join` a node that has one"};
+    return error(Code::kNoStore,
+                 "this node has no data directory and knows no node that has one: "
+                 "give it `data`, or `join` a node that has one");
   }
   const auto& owner = choice_.chosen();
   if (!owner) {
-    return {Code::kUnreachable,
-            "no node with a data directory was found in time: check that the "
-            "node named in `join` is running, has a data directory and uses the same cluster name"};
+    return error(Code::kUnreachable,
+                 "no node with a data directory was found in time: check that the node named in "
+                 "`join` is running, has a data directory and uses the same cluster name");
   }
   const auto* member = node_.membership.find(*owner);
-  return {Code::kUnreachable,
-          "the call was not sent, because this node's owner, node " +
-              (member != nullptr ? member->about().name : owner->hex()) +
-              ", is offline or has not answered earlier calls: check that it runs, and try again, "
-              "or choose an owner that stays up with `join` or `owner`"};
+  return error(Code::kUnreachable,
+               "the call was not sent, because this node's owner, node " +
+                   (member != nullptr ? member->about().name : owner->hex()) +
+                   ", is offline or has not answered earlier calls: check that it runs, and try "
+                   "again, or choose an owner that stays up with `join` or `owner`");
 }
 
 }  // namespace headrace

@@ -282,9 +282,8 @@ void write(Writer& out, const Leave& leave) {
 }
 
 void write(Writer& out, const AdvertGet& get) {
-  head(out, Kind::kAdvertGet, get.edits ? 6 : 5).id(get.node).u64(get.incarnation).u64(get.have);
-  out.u64(get.chunk).text(get.endpoint);
-  if (get.edits) out.boolean(true);
+  head(out, Kind::kAdvertGet, 6).id(get.node).u64(get.incarnation).u64(get.have);
+  out.u64(get.chunk).text(get.endpoint).boolean(get.edits);
 }
 
 void write(Writer& out, const AdvertChunk& advert) {
@@ -361,6 +360,7 @@ void read(Reader& in, AdvertGet& get) {
   get.have = version(in);
   get.chunk = u32(in);
   get.endpoint = in.text(limits::kEndpointBytes);
+  get.edits = in.boolean();
 }
 
 void read(Reader& in, AdvertChunk& advert) {
@@ -414,11 +414,7 @@ std::optional<MemberMessage> read_kind(Reader& in, std::uint64_t kind, std::size
     case Kind::kSyncNeed: return read_as<SyncNeed>(in, count, 4);
     case Kind::kSyncState: return read_as<SyncState>(in, count, 5);
     case Kind::kLeave: return read_as<Leave>(in, count, 1);
-    case Kind::kAdvertGet: {
-      auto message = read_as<AdvertGet>(in, count, 5);
-      if (count > 5) std::get<AdvertGet>(message).edits = in.boolean();
-      return message;
-    }
+    case Kind::kAdvertGet: return read_as<AdvertGet>(in, count, 6);
     case Kind::kAdvert: return read_as<AdvertChunk>(in, count, 6);
     case Kind::kAdvertEdits: return read_as<AdvertEdits>(in, count, 5);
     default: return {};

@@ -92,8 +92,8 @@ struct NewJob {
   void fields(Fields& f) {
     if (!id) id.emplace();
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
-    // Schedules and outbox rows store this form. Its number also says whether extras follow, and
-    // whether they have a stop option.
+    // Schedules store this form. Its number also says whether extras follow, and whether they have
+    // a stop option.
     unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
     if (extras && extras->has_stop_options()) form += kLevels;
     f.number(max_attempts).number(form, 3 * kLevels - 1);

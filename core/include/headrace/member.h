@@ -39,7 +39,7 @@ struct Member {
   std::string version = {};
   bool has_store = false;  // The member has a data directory, so it can own jobs.
   bool draining = false;   // Its host takes no new jobs. Only a node with a store reports this.
-  // The version of the protocol, which is the same for all members of a cluster.
+  // The version of the protocol, which is the same for all members. 0 while `version` is empty.
   std::uint64_t protocol_level = 0;
   // The public key of the member's credential, which `headrace revoke` takes. Empty without a
   // credential.

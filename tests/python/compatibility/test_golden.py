@@ -140,7 +140,7 @@ EXPECTED = {
     "leaf_hello": [[26, 7, b"k" * 32, ALIVE, b"a"]],
     "leaf_view": [[27, 9, [[ALIVE, 2, b"a"]], 6, []]],
     "leaf_view_retired": [[27, 9, [], 6, [ONE]]],
-    "advert_get": [[13, TWO, 2000, 4, 0, "c:1"]],
+    "advert_get": [[13, TWO, 2000, 4, 0, "c:1", False]],
     "advert": [[14, TWO, 2000, 5, 0, 1, b"\x01\x02\x03"]],
     "advert_edits": [[15, TWO, 2000, 6, 0x0123456789ABCDEF, [[5, b"\x93\x01\x00\xc4\x01x"]]]],
     "registrations_latest": [[3, [["a.b", 0, "", "", 7]]]],

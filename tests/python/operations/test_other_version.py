@@ -137,8 +137,8 @@ def test_a_daemon_refuses_a_node_a_leaf_and_a_client_and_status_names_them(tmp_p
 def test_a_client_and_a_command_name_both_releases_without_waiting(release, count):
     with other_node(release) as first, other_node(release) as second:
         endpoints = ",".join([first, second][:count])
-        with pytest.raises(headrace.Unreachable) as refused:
-            headrace.connect(endpoints, timeout=3600)
+        with headrace.connect(endpoints) as client, pytest.raises(headrace.Unreachable) as refused:
+            client.jobs.add("work", timeout=3600)
         assert names(str(refused.value), release)
         done = run("status", "--node", endpoints, "--timeout", "1h", code=3)
         assert done.stdout == "REFUSED\n"

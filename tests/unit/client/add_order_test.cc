@@ -28,7 +28,8 @@ TEST_CASE("A client's adds arrive in order when one of them is lost on the way")
   auto client = Client::connect({.endpoint = node.endpoint(), .timeout = test::kDeadline});
   REQUIRE(client);
   for (unsigned number = 0; number < kAdds; ++number) {
-    const JobSpec spec{.topic = std::to_string(number)};
+    // The unique key gives each add a call of its own.
+    const JobSpec spec{.topic = std::to_string(number), .unique = "key"};
     REQUIRE(client->add_async(
         spec, [](const Result<JobId>&) {}, test::kDeadline));
   }

@@ -60,7 +60,7 @@ TEST_CASE("a node that says nothing is unreachable once the time is over") {
 TEST_CASE("a node of another protocol version is refused at once, with the releases and the remedy") {
   const FakeNode newer({.version = wire::kProtocolVersion + 1}, answer_none);
   const FakeNode other({.id = 2, .version = wire::kProtocolVersion + 1}, answer_none);
-  const auto endpoints = GENERATE_REF(newer.endpoint(), newer.endpoint() + "," + other.endpoint());
+  const auto endpoints = newer.endpoint() + (GENERATE(false, true) ? "," + other.endpoint() : "");
   const auto check = [](const Error& error) {
     CHECK(error.code == Code::kUnreachable);
     CHECK(error.reason == Reason::kOtherVersion);
@@ -241,8 +241,10 @@ TEST_CASE("pipelined adds arrive in order, and each is answered once") {
   CHECK(done == kCount);
   std::uint64_t arrived = 0;  // repeats left out: a slow machine may see some
   for (const auto& call : node.seen(call::AddJobs::kKind)) {
-    const auto id = call.as<call::AddJobs>().jobs[0].id;
-    if (id == JobId::from_halves(1, arrived + 1)) ++arrived;
+    const auto add = call.as<call::AddJobs>();
+    for (const NewJob& job : add.jobs) {
+      if (job.id == JobId::from_halves(1, arrived + 1)) ++arrived;
+    }
   }
   CHECK(arrived == kCount);
 }

@@ -22,7 +22,7 @@ std::vector<JobInfo> jobs_at(OwnerWorld& w, const std::string& topic) {
   JobFilter filter;
   filter.topic = topic;
   filter.limit = 1'000;
-  return w.find(filter).value();
+  return w.find(filter, SIZE_MAX, JobQuery::Detail::kBrief).value();
 }
 
 }  // namespace

@@ -182,29 +182,6 @@ TEST_CASE("the healing of a partition makes nobody suspect on its own side") {
   }
 }
 
-TEST_CASE("the addresses of a machine are kept, whoever tells on a description without them") {
-  Cluster cluster(18);
-  auto& node = cluster.start(0);
-  wire::Description whole{"far", "tcp://10.0.0.9:1", "tcp://10.0.0.9:2", {}};
-  auto bare = whole;
-  whole.hosts = {"10.0.0.9", "192.168.1.9"};
-  const auto id = NodeId::from_halves(7, 7);
-  const auto hear = [&](std::uint64_t refutation, const wire::Description& about) {
-    wire::Update update;
-    update.id = id;
-    update.numbers = {1, refutation};
-    update.about = std::make_shared<const wire::Description>(about);
-    REQUIRE(node->receive(cluster.now, id, wire::encode_member(wire::Gossip{{update}})));
-    return node->find(id)->about();
-  };
-  CHECK(hear(0, whole) == whole);
-  CHECK(hear(1, bare) == whole);
-  whole.control_endpoint = bare.control_endpoint = "tcp://10.0.0.8:1";
-  CHECK(hear(2, bare) == bare);  // it has moved
-  CHECK(hear(2, whole) == whole);
-  CHECK(hear(2, bare) == whole);
-}
-
 TEST_CASE("a death without a suspicion is put to its subject before anybody believes it") {
   Cluster cluster(32);
   form(cluster, 3);

@@ -59,6 +59,36 @@ struct StartWorld : PeerWorld {
   }
 };
 
+TEST_CASE("A new registration returns only when a store that is discovered later has it") {
+  StartWorld w;
+  w.advance(1s);
+  w.configure = [](PeerConfig& config) { config.seeds.clear(); };
+  TestPeer& reader = w.add(2, true);
+  const auto declared = w.begin(reader, call::Declare{"billing", {{"order"}}});
+  w.advance(100ms);
+  REQUIRE_FALSE(reader.answers.contains(declared));
+  reader.peer->on_heard_of(w.now, w.hub.id(), "c1");
+  REQUIRE(w.until([&] { return reader.answers.contains(declared); }));
+  reader.cut = true;
+  CHECK(w.publish(w.hub).destinations == 1);
+}
+
+TEST_CASE("A new registration waits for a live store that lacks it, but at most 10 s") {
+  StartWorld w;
+  TestPeer& reader = w.add(2, true);
+  w.meet();
+  w.advance(2s);
+  const bool recovers = GENERATE(false, true);
+  w.silence_records(true);
+  const auto declared = w.begin(reader, call::Declare{"billing", {{"order"}}}, 1s);
+  w.advance(9s);
+  CHECK_FALSE(reader.answers.contains(declared));
+  w.silence_records(!recovers);
+  w.advance(recovers ? 300ms : 1300ms);
+  CHECK(reader.answers.at(declared));
+  if (recovers) CHECK(w.publish(w.hub).destinations == 1);
+}
+
 TEST_CASE("A lone node changes settings at once and routes after half a second") {
   StartWorld w;
   const auto change = w.begin(w.hub, call::ChangeSetting{{}, "x", Bytes("\x01")});

@@ -83,7 +83,7 @@ enum class Check : unsigned {
   kWarnsInTime,   // No node gives up an order or a unique key before its time limit.
   kResultsWhole,  // A result is returned byte for byte, by whichever owner.
 };
-inline constexpr std::size_t kChecks = 58;
+inline constexpr std::size_t kChecks = static_cast<std::size_t>(Check::kResultsWhole) + 1;
 using Evaluations = std::array<std::uint64_t, kChecks>;  // How often each check has judged something.
 const char* name_of(Check check);
 

@@ -8,7 +8,7 @@
 
 namespace headrace::limits {
 
-// These three bound the answer that a caller accepts from a newer node.
+// These three bound the answer that a caller accepts.
 inline constexpr std::size_t kMetrics = 4096;  // in one answer
 inline constexpr std::size_t kMetricNameBytes = 128;
 inline constexpr std::size_t kMetricHelpBytes = 512;
