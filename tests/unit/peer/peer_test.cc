@@ -245,8 +245,10 @@ TEST_CASE("A frame of another version is counted and dropped") {
   w.meet();
   auto head = w.head(two, one);
   head.version = 2;
+  const auto before = one.peer->strange_mail();
   w.frame(one, PeerWorld::framed(head, {Bytes("\x91\x28", 2)}));
-  CHECK(one.peer->bad_frames() == 1);
+  CHECK(one.peer->strange_mail() == before + 1);
+  CHECK(one.peer->bad_frames() == 0);  // The message is cut short, so it has not been read.
 }
 
 TEST_CASE("Kinds that nobody knows are counted and passed over, and what follows them is read") {

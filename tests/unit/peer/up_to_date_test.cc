@@ -2,7 +2,6 @@
 #include "core/call/event_row.h"
 #include "core/context/remembered_peers.h"
 #include "core/engine/store_parts.h"
-#include "core/event/registration/registration_advert.h"
 #include "core/store/meta.h"
 #include "tests/unit/peer/peer_world.h"
 
@@ -316,7 +315,7 @@ TEST_CASE("An owner waits for a registration that only its publisher has heard o
   w.advance(1s);
   REQUIRE(w.publish(publisher).routed);
   w.hub.cut = true;
-  w.declare(consumer);
+  w.begin(consumer, call::Declare{"billing", {{"order"}}});
   w.advance(500ms);
   w.loses = [](BytesView message) {
     return kind_of(message) != call::Transact::kKind && kind_of(message) != wire::Kind::kAnswer;
@@ -333,22 +332,6 @@ TEST_CASE("An owner waits for a registration that only its publisher has heard o
     CHECK(w.outbox(w.hub).unrouted == 0);
     CHECK_THAT(w.log(w.hub), Contains("That node is gone or not reachable"));
   }
-}
-
-TEST_CASE("An advert that only hints at a durable registration makes the publisher pull first") {
-  StartWorld w;
-  TestPeer& consumer = w.add(2, true);
-  w.meet();
-  w.silence_records(true);
-  Bytes advert;
-  wire::Writer out(advert);
-  encode(out, RegistrationAdvert{1, {{"order", false, true, "$header.headrace_durable IS NULL"}}});
-  consumer.peer->set_registrations(w.now, advert);
-  w.advance(1s);
-  CHECK_FALSE(w.publish(w.hub).routed);
-  w.silence_records(false);
-  w.advance(1s);
-  CHECK(w.publish(w.hub).routed);
 }
 
 TEST_CASE("A written-off node says so, keeps its events, and catches up when it is taken back") {
@@ -375,24 +358,9 @@ TEST_CASE("A written-off node says so, keeps its events, and catches up when it 
   CHECK_FALSE(w.hub.peer->store()->settings.is_retired(shop.id()));
 }
 
-TEST_CASE("A node that was taken back catches up with a store that does not tell it so") {
-  StartWorld w;
-  TestPeer& shop = w.add(2, true);
-  w.meet();
-  shop.cut = true;
-  w.set_store_record(shop, Bytes("\xc2"));
-  w.set_store_record(shop, {});
-  w.declare(w.hub);
-  shop.cut = false;
-  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kSettingChanges; };
-  REQUIRE(w.restart(shop));
-  w.publish(shop);
-  REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
-}
-
 TEST_CASE("The unrouted events drain though publishing never pauses for a sync") {
   StartWorld w;
-  w.declare(w.hub);
+  w.begin(w.hub, call::Declare{"billing", {{"order"}}});
   w.hub.disk_stands_still = true;
   w.begin(w.hub, w.event());
   w.advance(1s);

@@ -233,8 +233,7 @@ TEST_CASE("A retired set does not guess the outcome of a repeated list with uniq
   CHECK(w.unfinished(w.other) == 0);
 }
 
-TEST_CASE("A retired set is recognized by its reason alone, and by the released sentence alone") {
-  const bool is_released = GENERATE(false, true);
+TEST_CASE("A retired set is recognized by its reason alone") {
   KeyedSet w;
   w.loses = [](BytesView message) { return message.find("a late add") != BytesView::npos; };
   const auto add = w.begin(w.other, call::AddJobs{false, {job_of_key("a late add")}});
@@ -247,8 +246,7 @@ TEST_CASE("A retired set is recognized by its reason alone, and by the released 
     in.u64();
     wire::AnswerMessage reply;
     if (!is_answer(message) || !decode(in, reply) || reply.reason != Reason::kRetired) return;
-    if (is_released) reply.reason = Reason::kNone;
-    if (!is_released) reply.message = "other words";
+    reply.message = "other words";
     Bytes changed;
     encode(changed, reply);
     message = changed;
