@@ -295,7 +295,7 @@ void Peer::metrics(MetricList& out) const {
   out.counter("headrace_messages_unknown_total", unknown_kinds_,
               "Incoming messages of an unknown kind.");
   out.counter("headrace_messages_misdirected_total", strange_mail_,
-              "Incoming messages for another cluster, node or incarnation, or from no member.");
+              "Incoming messages for another cluster, node, incarnation or protocol version, or from no member.");
   out.gauge("headrace_clock_skew_seconds", static_cast<std::uint64_t>(member_details_.own_clock_skew() / std::chrono::seconds{1}),
             "How far this node's clock is from the clocks of most other nodes with a data directory.");
   node_.membership.metrics(out);

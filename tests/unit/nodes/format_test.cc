@@ -2,6 +2,8 @@
 #include <catch2/catch.hpp>
 #include <climits>
 
+#include "core/job_store/rows.h"
+#include "core/job_store/segment.h"
 #include "core/job_store/upgrade.h"
 #include "core/store/env.h"
 #include "core/store/meta.h"
