@@ -205,7 +205,7 @@ bool Peer::on_job_mail(const NodeId& from, Incarnation life, wire::Kind kind, wi
       wire::WindowOver over;
       decode(in, window);
       decode(in, over);
-      if (in.ok()) intake_.on_over(turn_, from, life, window, over);
+      if (in.ok()) intake_.on_over(from, life, window, over);
       return true;
     }
     case Kind::kJobDoneAck: {

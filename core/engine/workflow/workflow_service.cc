@@ -117,7 +117,7 @@ void WorkflowService::serve(Ticket ticket, call::PutOutcomes& call) {
                         ? check_outcomes(rows)
                         : fail(Code::kProtocol, "the list of outcomes is malformed");
   if (!good) return router_.close_call(ticket, fail(good.error()));
-  for (const KeyOutcomes& outcomes : rows.by_key) table().receive(turn_, outcomes);
+  for (const KeyOutcomes& outcomes : rows.by_key) table().receive(outcomes);
   // A repeat needs the sync too, because the first copy may not be on disk yet.
   meta::touch(turn_.batch(Level::kDisk));
   router_.close_call(ticket, Nothing{}, turn_.after(Level::kDisk));

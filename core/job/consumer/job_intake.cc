@@ -160,7 +160,7 @@ void JobIntake::on_announce(Turn&, const NodeId& from, Incarnation life, const w
 
 // The owner took these jobs back while this node was unreachable. What has not started must not start. The owner may
 // have left a running job to this node: the answer to the run's report tells.
-void JobIntake::on_over(Turn&, const NodeId& from, Incarnation life,
+void JobIntake::on_over(const NodeId& from, Incarnation life,
                         const wire::WindowId& window, const wire::WindowOver& over) {
   hear(from, life);
   const auto at = consumers_.find(window.consumer);

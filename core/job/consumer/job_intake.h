@@ -142,7 +142,7 @@ class JobIntake final {
                const wire::Mark& mark);
   void on_announce(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
                    const wire::Announce& announce);
-  void on_over(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
+  void on_over(const NodeId& from, Incarnation life, const wire::WindowId& window,
                const wire::WindowOver& over);
   void on_done_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobDoneAck& ack);
   void on_claims_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobClaimsAck& ack);

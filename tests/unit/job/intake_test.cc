@@ -443,17 +443,17 @@ TEST_CASE("What the owner took back while it was away is not started, and stoppe
   REQUIRE(back.size() == 4);
   w.sender.on_alive();
   wire::WindowOver over{9, {{1, 1, 4}}};
-  w.intake.on_over(w.now, w.owner, w.life, {w.number, "default"}, over);
+  w.intake.on_over(w.owner, w.life, {w.number, "default"}, over);
   CHECK(w.log().stopping.empty());  // of another life of this node
   over.receiver = w.sender.session().receiver;
-  w.intake.on_over(w.now, w.owner, w.life, {w.number, "default"}, over);
+  w.intake.on_over(w.owner, w.life, {w.number, "default"}, over);
   w.advance(200ms);
   CHECK(w.reports > 0);
   CHECK(w.log().stopping.empty());  // the owner may have left the run to this node
   w.intake.on_order(w.now, w.owner, w.life, {1, {w.life, 1}, Order::Say::kOver});
   CHECK(w.log().stopping.size() == 1);
   CHECK(w.intake.occupancy(w.number) == 1);
-  w.intake.on_over(w.now, w.owner, w.life, {w.number, "default"}, over);  // again: nothing more
+  w.intake.on_over(w.owner, w.life, {w.number, "default"}, over);  // again: nothing more
   w.end(0);
   CHECK(w.log().started.size() == 1);
   CHECK(w.dones.empty());

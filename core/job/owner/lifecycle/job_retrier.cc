@@ -134,7 +134,7 @@ Result<void> JobRetrier::retry(Turn& turn, const JobPtr& job, const AddedBy& by,
   if (!added) return fail(added.error());
   job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
   job->extended.edit().retried_as = added->ids.front();
-  if (job->in_workflow()) storage_.workflows().on_retried(turn, *job, added->ids.front());
+  if (job->in_workflow()) storage_.workflows().on_retried(*job, added->ids.front());
   storage_.write(turn, *job);
   fetcher_.on_changed(job);
   return {};

@@ -84,11 +84,11 @@ void WorkflowTable::on_finished(Turn& turn, const Job& job) {
   needs_outcomes(job) ? on_wait_ended(job.number) : remove_parent(job.number, true);
   const WorkflowLink& link = *job.link;
   const bool is_duplicate = job.extended->stop_cause == FactKind::kDuplicate;
-  if (!link.key.is_zero() && !is_duplicate) merge(turn, link.key, outcome_of(job));
+  if (!link.key.is_zero() && !is_duplicate) merge(link.key, outcome_of(job));
   if (!link.error_key.is_zero()) {
     // An error handler has one part, and never sees a result.
     const bool succeeded = job.state == JobState::kSucceeded || is_duplicate;
-    merge(turn, link.error_key,
+    merge(link.error_key,
           {.id = job.id,
            .state = succeeded ? JobState::kSucceeded : job.state,
            .finished = job.finished.value_or(WallTime{}),
@@ -121,7 +121,7 @@ void WorkflowTable::on_duplicate(Turn& turn, Job& root) {
   root.extended.edit().stop_cause = FactKind::kDuplicate;
   if (root.wait) facts_.declare(turn, facts_.fact_about(root, FactKind::kDuplicate));
   if (root.link->error_key.is_zero()) return;
-  merge(turn, root.link->error_key, {.id = root.id, .finished = turn.wall});
+  merge(root.link->error_key, {.id = root.id, .finished = turn.wall});
   changed(root.link->error_key);
 }
 
@@ -189,14 +189,14 @@ void WorkflowTable::release_parts(const JobId& key) {
   }
 }
 
-void WorkflowTable::on_retried(Turn& turn, const Job& job, const JobId& copy) {
+void WorkflowTable::on_retried(const Job& job, const JobId& copy) {
   remove_parent(job.number, false);
   release_part(job.number);
   if (job.link->key.is_zero() || job.state == JobState::kSucceeded) return;
   PartOutcome outcome = outcome_of(job);
   ++outcome.copy;
   outcome.retried_as = copy;
-  merge(turn, job.link->key, outcome);
+  merge(job.link->key, outcome);
   changed(job.link->key);
 }
 
@@ -257,7 +257,7 @@ void WorkflowTable::leave_parts(const Job& job) {
 
 // --- Outcomes.
 
-void WorkflowTable::merge(Turn& turn, const JobId& key, const PartOutcome& outcome) {
+void WorkflowTable::merge(const JobId& key, const PartOutcome& outcome) {
   Entry& entry = entries_[key];
   if (entry.unwanted || entry.outcomes.rank_of(outcome.index) >= outcome.rank()) return;
   note_outcome(entry, outcome, put_outcome_rows(rows_, key, outcome));
@@ -265,11 +265,11 @@ void WorkflowTable::merge(Turn& turn, const JobId& key, const PartOutcome& outco
   rows_.clear();
 }
 
-void WorkflowTable::receive(Turn& turn, const KeyOutcomes& outcomes) {
+void WorkflowTable::receive(const KeyOutcomes& outcomes) {
   for (const PartOutcome& outcome : outcomes.outcomes) {
     const auto& parents = entries_[outcomes.key].parents;
     if (parents.empty() || outcome.index < parents_.at(parents.front()).parts)
-      merge(turn, outcomes.key, outcome);
+      merge(outcomes.key, outcome);
   }
   entries_[outcomes.key].arrival = ++last_version_;
   changed(outcomes.key);

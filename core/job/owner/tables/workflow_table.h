@@ -57,7 +57,7 @@ class WorkflowTable final {
   void on_found(const Standing& job);  // At the start, for a job that is unreadable.
   void on_finished(Turn& turn, const Job& job);
   // `copy` must have been added.
-  void on_retried(Turn& turn, const Job& job, const JobId& copy);
+  void on_retried(const Job& job, const JobId& copy);
   void on_moved_away(const Job& job);
   // The job has returned a workflow, and has a new wait key.
   void on_new_wait(const Job& job);
@@ -83,7 +83,7 @@ class WorkflowTable final {
   void stop_held_parts(Turn& turn, const JobId& key);
 
   // --- Outcomes.
-  void receive(Turn& turn, const KeyOutcomes& outcomes);
+  void receive(const KeyOutcomes& outcomes);
   // Another owner has stored this outcome. It is erased unless it has changed since it was sent.
   void erase_delivered(const JobId& key, std::uint32_t index, const OutcomeSet::Rank& rank);
   void erase_unclaimed(const JobId& key);
@@ -129,7 +129,7 @@ class WorkflowTable final {
   void keep_part(const Job& job);
   void release_part(std::uint64_t number);
   void declare_consequences(Turn& turn, const Job& finished);
-  void merge(Turn& turn, const JobId& key, const PartOutcome& outcome);
+  void merge(const JobId& key, const PartOutcome& outcome);
   void erase_outcome(const JobId& key, Entry& entry, std::uint32_t index);
   // Brings the sets of keys and parents up to date, and forgets an entry that has nothing left.
   void changed(const JobId& key);
