@@ -52,6 +52,8 @@ void read_from_node(NodeContext& node, BytesView message, RefusedPeer& peer) {
     reject(0, ping->endpoint);  // The sender knows this node from before a restart.
   } else if (const auto* refusal = std::get_if<wire::Reject>(&*decoded)) {
     peer.endpoint = node.membership.on_other_version(refusal->round);
+    // A node that states no version logs the refusals that it gets, but not those that it sends.
+    if (peer.release.protocol == 0 && !peer.endpoint.empty()) reject(0, std::string(peer.endpoint));
   }
 }
 

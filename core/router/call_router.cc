@@ -467,8 +467,10 @@ std::string CallRouter::wait_cause(const PendingCalls::Entry& call) const {
     if (trouble.empty()) trouble = routing_.owner_trouble(call);
     return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
   }
-  const auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();
+  auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();
   if (why.empty()) return {};
+  if (const auto refused = node_.refused.as_cause(turn_.mono); !refused.empty())
+    why += "; " + refused;
   // Half of the limit is left for the error that quotes the cause.
   return fit_text("node " + node_.config.name + " is not ready: " + why, limits::kErrorBytes / 2);
 }

@@ -133,6 +133,22 @@ def test_a_daemon_refuses_a_node_a_leaf_and_a_client_and_status_names_them(tmp_p
         assert names(daemon.log(), release)
 
 
+def test_a_seed_that_states_no_version_is_told_why_it_has_refused(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(DEADLINE)
+        seed = f"tcp://127.0.0.1:{listener.getsockname()[1]}"
+        with (
+            Daemon("--join", seed, "--data", tmp_path) as daemon,
+            listener.accept()[0] as connection,
+        ):
+            from_daemon = Link(connection, b"ROUTER")
+            with dial(daemon.endpoint, b"\x01" + ID[2:] + b"abcd") as link:
+                while b"upgrade this program" not in (frame := from_daemon.receive()):
+                    hello_round = frame.partition(text(OWN) + b"\x94\x01")[2][:9]
+                    link.send(head(None) + b"\x94\x03" + hello_round + b"\x01" + text("no"))
+            wait_for(lambda: f" at {seed} runs Headrace 0.6 or earlier" in daemon.log(), DEADLINE)
+
+
 @pytest.mark.parametrize("count", [1, 2])
 def test_a_client_and_a_command_name_both_releases_without_waiting(release, count):
     with other_node(release) as first, other_node(release) as second:

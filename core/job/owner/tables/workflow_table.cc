@@ -88,11 +88,10 @@ void WorkflowTable::on_finished(Turn& turn, const Job& job) {
   if (!link.error_key.is_zero()) {
     // An error handler has one part, and never sees a result.
     const bool succeeded = job.state == JobState::kSucceeded || is_duplicate;
-    merge(link.error_key,
-          {.id = job.id,
-           .state = succeeded ? JobState::kSucceeded : job.state,
-           .finished = job.finished.value_or(WallTime{}),
-           .body = succeeded ? Bytes{} : job.error});
+    merge(link.error_key, {.id = job.id,
+                           .state = succeeded ? JobState::kSucceeded : job.state,
+                           .finished = job.finished.value_or(WallTime{}),
+                           .body = succeeded ? Bytes{} : job.error});
   }
   if (job.state != JobState::kSucceeded && !is_duplicate) declare_consequences(turn, job);
   keep_part(job);
