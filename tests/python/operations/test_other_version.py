@@ -1,4 +1,4 @@
-"""Programs of another protocol version are refused at once. The test plays them with plain sockets."""
+"""Programs of another protocol version are refused at once. Plain sockets play these programs."""
 
 import contextlib
 import json
