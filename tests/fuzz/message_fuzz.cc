@@ -16,6 +16,7 @@
 #include "core/job_store/transfer_batch.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/router/caller_identity.h"
+#include "core/router/hello_refusal.h"
 #include "core/router/lookup_hint.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/record.h"
@@ -146,6 +147,9 @@ void events(BytesView message) {
 void frame(BytesView bytes) {
   wire::FrameReader reader(bytes);
   while (reader.next()) continue;
+  static_cast<void>(wire::release_text(reader.release()));
+  static_cast<void>(read_client_hello(bytes));
+  static_cast<void>(refuse_hello(bytes, {Code::kStore, "damaged"}));
 }
 
 void beacon(BytesView bytes) {
