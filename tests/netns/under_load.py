@@ -29,7 +29,7 @@ class Revocation:
 
     def worker(self, machine, **variables):
         options = {**self.seed, "listen": "tcp://*:7420"}
-        return machine.resident(options, work=[SHARED], events=True)
+        return machine.resident(options, work=[SHARED], events=True, **variables)
 
     def forgetful(self):
         """Variables with which the revoked machine has its key but knows of no revocation."""
