@@ -81,6 +81,13 @@ Error Connection::nobody_there() const {
 Error Connection::silent_node() const {
   if (const std::string& cause = session_.node().refusal; !cause.empty())
     return {Code::kUnreachable, "the node at " + node().text() + " cannot work: " + cause};
+  // The connection may have been made just in time, and the greeting needs another round trip.
+  if (!dialing_.extends_timeout && channel_->extra_time() > dialing_.timeout) {
+    return {Code::kUnreachable,
+            "the node at " + node().text() + " has sent no greeting within " +
+                std::to_string(dialing_.timeout.count()) +
+                " ms: the link is slow or the node is busy; allow a longer timeout"};
+  }
   return {Code::kUnreachable,
           "no answer from " + node().text() +
               ": the node may be frozen or overloaded, or its host may be down or behind a "

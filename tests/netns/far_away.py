@@ -44,8 +44,10 @@ def far_away(site: Site, secure: bool) -> None:
     far.run("job", "add", "other", "--node", near.endpoint)
     far.run("members", "--node", f"tcp://{near.address}:1,{near.endpoint}")
     assert "no answer" not in far.attempt("status", "--node", near.endpoint).stderr
-    hurried = far.attempt("status", "--node", near.endpoint, "--timeout", f"{3 * ROUND_TRIP_MS}ms")
-    assert "the link is slow" in hurried.stderr, hurried
+    for round_trips in (2.5, 3.5):  # A plain connection takes three, and its greeting one more.
+        timeout = f"{round(round_trips * ROUND_TRIP_MS)}ms"
+        hurried = far.attempt("status", "--node", near.endpoint, "--timeout", timeout)
+        assert "the link is slow" in hurried.stderr, hurried
 
 
 def first_events(site: Site) -> None:
