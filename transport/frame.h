@@ -5,10 +5,12 @@
 // stay good as long as some Frame holds it. Every frame with a whole head is longer.
 #pragma once
 
+#include <string>
 #include <utility>
 #include <zmq.hpp>
 
 #include "headrace/bytes.h"
+#include "transport/listening/connection_property.h"
 
 namespace headrace::transport {
 
@@ -19,9 +21,11 @@ class Frame final {
 
   BytesView bytes() const { return {message_.data<char>(), message_.size()}; }
   std::size_t size() const { return message_.size(); }
+  // The sender's numeric address. Empty unless the frame has come over TCP.
+  std::string peer_address() const { return std::string(property_of(message_, "Peer-Address")); }
 
  private:
-  zmq::message_t message_;
+  mutable zmq::message_t message_;  // libzmq reads a property through a pointer that is not const.
 };
 
 }  // namespace headrace::transport

@@ -47,10 +47,10 @@ struct NodeReport {
       f.id(id).text(name, limits::kNameBytes).text(endpoint, limits::kEndpointBytes);
     }
   };
-  // A node, leaf or client of another protocol version. A client has no ID.
+  // A node, leaf or client of another protocol version. Only a node has an ID.
   struct RefusedPeer {
     NodeId id{};
-    std::string name{};
+    std::string name{};      // Such as "a leaf at 10.0.0.5".
     std::string conflict{};  // Names both sides, their releases and the remedy.
 
     void fields(auto& f) {

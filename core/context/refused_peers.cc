@@ -8,9 +8,10 @@
 namespace headrace {
 
 std::string RefusedPeer::subject() const {
-  if (kind == Kind::kClient) return name.empty() ? "a client" : "a client of " + name;
-  return (kind == Kind::kLeaf ? "leaf " : "node ") + (name.empty() ? id.hex() : name) +
-         (endpoint.empty() ? "" : " at " + endpoint);
+  const auto place = endpoint.empty() ? "" : " at " + endpoint;
+  if (kind == Kind::kNode) return "node " + (name.empty() ? id.hex() : name) + place;
+  return (kind == Kind::kLeaf ? "a leaf" : "a client") + (name.empty() ? "" : " of " + name) +
+         place;
 }
 
 std::string RefusedPeer::conflict(std::string_view self) const {
@@ -22,8 +23,8 @@ bool RefusedPeers::add(RefusedPeer peer) {
     return peer.last_seen - known.last_seen >= kRememberedFor;
   });
   const auto known = std::ranges::find_if(peers_, [&](const RefusedPeer& one) {
-    return one.id == peer.id && one.release == peer.release &&
-           (!peer.id.is_zero() || one.name == peer.name);
+    return one.kind == peer.kind && one.id == peer.id && one.release == peer.release &&
+           (!peer.id.is_zero() || (one.name == peer.name && one.endpoint == peer.endpoint));
   });
   if (known == peers_.end()) {
     if (peers_.size() == limits::kRefusedPeers) return false;
@@ -33,6 +34,7 @@ bool RefusedPeers::add(RefusedPeer peer) {
   // Not every message names its sender.
   if (!peer.name.empty()) known->name = std::move(peer.name);
   if (!peer.endpoint.empty()) known->endpoint = std::move(peer.endpoint);
+  known->may_have_store |= peer.may_have_store;
   known->last_seen = peer.last_seen;
   return false;
 }
@@ -62,6 +64,31 @@ std::string RefusedPeers::as_cause(MonoTime now, const NodeId& node) const {
     if (counts && !is_outdated(peer, now)) return peer.conflict("this node");
   }
   return {};
+}
+
+std::string RefusedPeers::store_as_cause(MonoTime now) const {
+  for (const RefusedPeer& peer : peers_) {
+    if (peer.may_have_store && !is_outdated(peer, now)) return peer.conflict("this node");
+  }
+  return {};
+}
+
+Result<void> RefusedPeers::check_is_not_running(MonoTime now, const NodeId& node,
+                                                const std::string& action) const {
+  const auto cause = node.is_zero() ? "" : as_cause(now, node);
+  if (cause.empty()) return {};
+  return fail(Code::kInUse,
+              "cannot " + action +
+                  ", because a node that seems offline is running, and may have taken work: " +
+                  cause + ", or stop it and wait for a minute");
+}
+
+std::set<NodeId> RefusedPeers::nodes(MonoTime now) const {
+  std::set<NodeId> ids;
+  for (const RefusedPeer& peer : peers_) {
+    if (!peer.id.is_zero() && !is_outdated(peer, now)) ids.insert(peer.id);
+  }
+  return ids;
 }
 
 }  // namespace headrace

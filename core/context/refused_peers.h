@@ -1,11 +1,12 @@
 // RefusedPeers: the nodes, leaves and clients that this node has recently refused because they have
-// another protocol version. The list serves the log, errors and `headrace status`, and decides
-// nothing.
+// another protocol version. The list serves the log, errors and `headrace status`. It also keeps a
+// refused store from being treated as lost, because such a store still runs and takes work.
 //
 // Part of the NodeContext, and used by the Peer's thread. Anybody who reaches the node can add
 // entries, so the list is short, and its texts are printable.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,10 @@ struct RefusedPeer {
   enum class Kind : std::uint8_t { kNode, kLeaf, kClient };
 
   Kind kind = Kind::kNode;
-  NodeId id{};             // Zero for a client.
-  std::string name{};      // A client's credential or user. Empty if the name is not known.
-  std::string endpoint{};  // Of a node, if known.
+  NodeId id{};             // Only of a node.
+  std::string name{};      // A node's name, or else the credential or the user. May be empty.
+  std::string endpoint{};  // A node's endpoint, or else the address of the machine. May be empty.
+  bool may_have_store = false;
   wire::Release release{};
   MonoTime last_seen{};
 
@@ -44,6 +46,12 @@ class RefusedPeers final {
   // A clause for an error's message that names a refused node, or an empty text. Unless `node` is
   // zero, only that node counts.
   std::string as_cause(MonoTime now, const NodeId& node = {}) const;
+  // The same for any refused node that may have a store.
+  std::string store_as_cause(MonoTime now) const;
+  // Fails with kInUse if `node` is refused. `action` continues the word "cannot".
+  Result<void> check_is_not_running(MonoTime now, const NodeId& node,
+                                    const std::string& action) const;
+  std::set<NodeId> nodes(MonoTime now) const;
 
  private:
   bool is_outdated(const RefusedPeer& peer, MonoTime now) const;

@@ -178,6 +178,15 @@ void DurableService::make_change(Ticket ticket, const call::Declare& call) {
       std::max<std::uint64_t>(parts_.relay->inbox(call.name).head().generation, 1)};
   if (before != nullptr && call::to_body(before->record) == call::to_body(record))
     return router_.close_call(ticket, Nothing{}, settings_.stored(turn_));
+  // A node that has just started may not have discovered the other stores yet.
+  if (!settings_.up_to_date() && !settings_.freshness().cut_off())
+    return parts_.waiting.add(Awaits::kRecords, ticket, call);
+  const auto refused = settings_.has_company() ? "" : node_.refused.store_as_cause(turn_.mono);
+  if (!refused.empty()) {
+    return router_.close_call(
+        ticket, fail(Code::kUnreachable, "no other store would learn of the durable registration " +
+                                             shown(call.name) + ", because " + refused));
+  }
   const auto made =
       settings_.change(durable_record(node_.config.id, call.name), call::to_body(record),
                        random_id<wire::ChangeId>(node_.random));
@@ -189,9 +198,6 @@ void DurableService::make_change(Ticket ticket, const call::Declare& call) {
 }
 
 void DurableService::answer_declarations() {
-  // A node that has just started may not have discovered the other stores yet.
-  if (declarations_.empty() || (!settings_.up_to_date() && !settings_.freshness().cut_off()))
-    return;
   for (; !declarations_.empty(); declarations_.pop_front()) {
     const Declaration& first = declarations_.front();
     if (turn_.mono < first.give_up_at && !settings_.share_with_all(turn_.mono, first.counter))

@@ -153,6 +153,7 @@ void ScheduleService::end_turn() {
     parts_.waiting.add(Awaits::kSchedules, ticket, std::move(any));
   });
   const bool open = conditions.view && conditions.room && !conditions.held && !node_.closing;
+  parts_.scheduler->set_refused(node_.refused.nodes(turn_.mono));
   parts_.scheduler->fire_due(turn_, {conditions.view, open});
   if (const NodeId set = parts_.job_transfer->set_that_takes_store(); !set.is_zero())
     parts_.scheduler->move_to(turn_, set);

@@ -30,7 +30,9 @@ Result<void> check_store_record(const call::ChangeSetting& call, const StorePart
     return refuse("no store has this ID");
   }
   const auto value = decode_value(*call.value).value_or(Value{});
-  if (value == Value(false) || value == Value(true)) return {};
+  if (value == Value(true)) return {};
+  if (value == Value(false))
+    return store.node.refused.check_is_not_running(store.node.turn.mono, *id, "forget the store");
   return refuse("the value must be a boolean, which is written :=false on the command line");
 }
 

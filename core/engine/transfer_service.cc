@@ -192,6 +192,13 @@ void TransferService::serve(Ticket ticket, call::KeepIds& call) {
 }
 
 void TransferService::make_change(Ticket ticket, const call::MoveQueue& call) {
+  if (call.force) {
+    const PlacementTable& where = parts_.job_transfer->where();
+    const NodeId home = where.successor(where.home(call.name).node);
+    auto lost = node_.refused.check_is_not_running(turn_.mono, home,
+                                                   "force the move of queue " + call.name);
+    if (!lost) return router_.close_call(ticket, fail(lost.error()));
+  }
   auto headway = parts_.job_transfer->move(call).map(call::to_bytes<Headway>);
   router_.close_call(ticket, std::move(headway), settings_.stored(turn_));
 }

@@ -112,9 +112,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
     }
   }
   for (const RefusedPeer& peer : parts.node.refused.recent(parts.node.turn.mono)) {
-    const bool has_name = !peer.name.empty() || peer.id.is_zero();
-    report.refused_peers.push_back(
-        {peer.id, has_name ? peer.name : peer.id.hex(), peer.conflict("node " + config.name)});
+    report.refused_peers.push_back({peer.id, peer.subject(), peer.conflict("node " + config.name)});
   }
   if (config.is_leaf()) report.served_stores = served_stores(parts.node);
   auto facts = parts.progress.report();
@@ -140,6 +138,12 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ViewReplic
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ChangeReplicas& call) {
   const PeerConfig& config = parts.node.config;
   if (config.replicas != nullptr) {
+    const bool recovers = call.how == call::ChangeReplicas::How::kRecover;
+    for (const auto& host : (recovers ? config.replicas->view() : call::ReplicaView{}).hosts) {
+      const auto lost = parts.node.refused.check_is_not_running(
+          parts.node.turn.mono, host.id, "recover the replica set " + call.name);
+      if (!lost) return fail(lost.error());
+    }
     const bool leaves = call.how == call::ChangeReplicas::How::kLeave && config.hosted;
     return config.replicas->change(call).map([&] {
       if (leaves) parts.router.used_set().leave_by_force();

@@ -26,6 +26,7 @@
 #include "core/peer/loopback_warning.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
+#include "core/peer/version_refusal.h"
 #include "core/router/call_router.h"
 
 namespace headrace {
@@ -54,9 +55,9 @@ class Peer final : private NodePort {
 
   // --- Inputs from the world.
   // A frame that arrived. `client`: the routing id if it came from a client or a leaf, else empty. `hold` keeps the bytes.
-  // `identity`: of that client, if it has been verified.
+  // `identity`: of that client, if it has been verified. `address` finds the sender's address, for a refusal.
   void on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView frame,
-                const std::shared_ptr<const void>& hold, const IdentityPtr& identity = {});
+                const std::shared_ptr<const void>& hold, const IdentityPtr& identity = {}, const FindAddress& address = {});
   void on_commit(const Now& now, CommitNumber written, CommitNumber synced);
   void on_read(const Now& now, const Continuation& continuation);
   void on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took);

@@ -1,7 +1,6 @@
 // Frames that arrive: whose they are, and to which part each message goes.
 #include "core/engine/store_engine.h"
 #include "core/peer/peer.h"
-#include "core/peer/version_refusal.h"
 #include "core/wire/kinds.h"
 
 namespace headrace {
@@ -26,7 +25,7 @@ bool has_ended(const MemberRecord* member, Incarnation life) {
 }  // namespace
 
 void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView frame,
-                    const std::shared_ptr<const void>& hold, const IdentityPtr& identity) {
+                    const std::shared_ptr<const void>& hold, const IdentityPtr& identity, const FindAddress& address) {
   at(now);
   wire::FrameReader reader(frame);
   if (!reader.ok()) {
@@ -35,7 +34,7 @@ void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView
   }
   if (reader.is_of_other_version()) {
     ++strange_mail_;
-    return refuse_other_version(node_, lane, client, identity, reader);
+    return refuse_other_version(node_, lane, client, identity, address, reader);
   }
   const wire::FrameHead& head = reader.head();
   if (node_.config.is_leaf()) return on_store_frame(reader);

@@ -47,11 +47,13 @@ void read_from_node(NodeContext& node, BytesView message, RefusedPeer& peer) {
   };
   if (const auto* hello = std::get_if<wire::Hello>(&*decoded)) {
     peer.name = printable(hello->self.about->name);
+    peer.may_have_store = hello->self.about->has_store;
     reject(hello->round, hello->self.about->control_endpoint);
   } else if (const auto* ping = std::get_if<wire::Ping>(&*decoded)) {
     reject(0, ping->endpoint);  // The sender knows this node from before a restart.
   } else if (const auto* refusal = std::get_if<wire::Reject>(&*decoded)) {
     peer.endpoint = node.membership.on_other_version(refusal->round);
+    peer.may_have_store |= !peer.endpoint.empty();  // A seed or a remembered store.
     // A node that states no version logs the refusals that it gets, but not those that it sends.
     if (peer.release.protocol == 0 && !peer.endpoint.empty()) reject(0, std::string(peer.endpoint));
   }
@@ -60,19 +62,25 @@ void read_from_node(NodeContext& node, BytesView message, RefusedPeer& peer) {
 }  // namespace
 
 void refuse_other_version(NodeContext& node, wire::Lane lane, BytesView route,
-                          const IdentityPtr& identity, wire::FrameReader& frame) {
+                          const IdentityPtr& identity, const FindAddress& address,
+                          wire::FrameReader& frame) {
   using Kind = RefusedPeer::Kind;
   const wire::FrameHead& head = frame.head();
   // Every peer greets on the control lane. Its other frames may be meant for an earlier node here.
   const bool is_for_other = !head.receiver.is_zero() && head.receiver != node.config.id;
   if (lane != wire::Lane::kControl || is_for_other || node.membership.left()) return;
-  RefusedPeer peer{.id = head.sender, .release = frame.release(), .last_seen = node.turn.mono};
-  if (!route.empty() && !node.config.is_leaf())
+  RefusedPeer peer{.release = frame.release(), .last_seen = node.turn.mono};
+  if (route.empty() || node.config.is_leaf()) {
+    peer.id = head.sender;
+    if (const MemberRecord* member = node.membership.find(peer.id)) {
+      peer.name = printable(member->about().name);
+      peer.may_have_store = member->about().has_store;
+    }
+  } else {
+    // A leaf's ID would tell nobody where to look.
     peer.kind = head.sender.is_zero() ? Kind::kClient : Kind::kLeaf;
-  if (const MemberRecord* member = node.membership.find(head.sender)) {
-    peer.name = printable(member->about().name);
-  } else if (identity && peer.kind == Kind::kClient) {
-    peer.name = printable(identity->name);
+    if (identity) peer.name = printable(identity->name);
+    if (address) peer.endpoint = printable(address());
   }
   while (const auto message = frame.next()) {
     if (peer.kind == Kind::kClient) {

@@ -178,13 +178,19 @@ void Scheduler::set_there(const NodeId& node, bool there) {
   }
 }
 
+void Scheduler::set_refused(std::set<NodeId> nodes) {
+  if (nodes == refused_) return;
+  refused_ = std::move(nodes);
+  assign_at_ = {};
+}
+
 // Returns zero if no node fires the schedule.
 NodeId Scheduler::who_fires(const Record& record) const {
   const auto home = port_.successor(record.home);
   const bool gone = settings_.is_retired(home);
   if (!gone && (home == self_ || exchange_.is_there(home))) return home;
-  if (!gone && !(record.definition.failover && away_.contains(home) && !port_.is_set(home)))
-    return {};
+  const bool is_down = away_.contains(home) && !refused_.contains(home);
+  if (!gone && !(record.definition.failover && is_down && !port_.is_set(home))) return {};
   const auto lowest = exchange_.lowest();
   if (settings_.is_retired(self_)) return lowest.value_or(NodeId{});
   return std::min(self_, lowest.value_or(self_));

@@ -64,7 +64,9 @@ class Scheduler final {
   Result<void> open(Turn& turn, const Snapshot& store);
 
   void follow_record(Turn& turn, const std::string& record);  // For every changed record.
-  void set_there(const NodeId& node, bool there);             // For stores that support schedules.
+  void set_there(const NodeId& node, bool there);             // For stores.
+  // These nodes run, but have another protocol version. A failover would fire their times twice.
+  void set_refused(std::set<NodeId> nodes);
   void receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in) {
     exchange_.receive(turn, from, kind, in);
   }
@@ -210,7 +212,8 @@ class Scheduler final {
   MonoTime opened_{};
   Conditions conditions_;
   std::map<NodeId, MonoTime> absent_;  // When the failover begins for each missing home node.
-  std::set<NodeId> away_;              // The home nodes whose failover has begun.
+  std::set<NodeId> refused_;
+  std::set<NodeId> away_;  // The home nodes whose failover has begun.
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
   std::deque<Unconfirmed> unconfirmed_;  // The oldest first.

@@ -193,7 +193,8 @@ Error no_primary_error(const ReplicaSetInfo& set) {
             text + ", although all its hosts answer; check that the hosts reach each other"};
   }
   return {Code::kUnreachable, text + ", because it lacks " + listed_names(missing) +
-                                  "; start the missing hosts, or, if they are lost for good, run "
+                                  "; start the missing hosts, with the release of the other hosts, "
+                                  "or, if they are lost for good, run "
                                   "`headrace replicas recover " +
                                   shell_word(set.name) + " --force`"};
 }

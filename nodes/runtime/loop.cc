@@ -218,7 +218,7 @@ void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport
     return peer_->on_frame(now_, lane, client, *copy, copy, identity);
   }
   const auto hold = std::make_shared<const transport::Frame>(std::move(frame));
-  peer_->on_frame(now_, lane, client, hold->bytes(), hold, identity);
+  peer_->on_frame(now_, lane, client, hold->bytes(), hold, identity, [&hold] { return hold->peer_address(); });
 }
 
 void Loop::on_room(transport::LinkId link, wire::Lane lane) {

@@ -2,6 +2,7 @@
 
 BATCH_TOO_LARGE = 3
 COMMIT_TOO_LARGE = 4
+OTHER_VERSION = 10
 
 
 def reason_of(error: BaseException) -> int:

@@ -228,10 +228,11 @@ Status assess(const Survey& survey, const Criteria& criteria) {
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));
   };
+  sort_in(find_other_versions(survey, criteria));
   sort_in(find_troubles(survey, status.queues, criteria));
   for (const auto find :
        {find_failing_workers, find_security_troubles, find_single_disk_work, find_stuck_workflows,
-        find_table_troubles, find_unserved_leaves, find_separate_stores, find_other_versions})
+        find_table_troubles, find_unserved_leaves, find_separate_stores})
     sort_in(find(survey, criteria));
   add_stalls(survey, criteria, status);
   for (Trouble& trouble : status.troubles) fit_service_commands(survey, trouble);

@@ -10,6 +10,7 @@
 #include "core/store/space.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_replicas.h"
+#include "nodes/daemon/status/status_versions.h"
 
 namespace headrace::status {
 namespace {
@@ -108,6 +109,12 @@ class TroubleFinder final : Finder {
   void check_owner(const OwnerInfo& owner) {
     const SurveyedNode* node = find_node(survey_, owner.id);
     if ((node != nullptr && is_live(node->member)) || is_replica_set(survey_, owner.id)) return;
+    if (const auto conflict = version_conflict_of(survey_, owner.id); !conflict.empty()) {
+      return add("owner.offline", owner.unfinished != 0U ? kCritical : kWarning, owner.name,
+                 owner.name + " cannot join, because " + conflict + ". " + backlog_sentence(owner),
+                 {{"Once it is upgraded, to restart its service, on that host",
+                   "systemctl restart headrace"}});
+    }
     std::string message = owner.name + " is offline. ";
     const bool revoked = is_revoked(survey_, owner);
     if (revoked) {

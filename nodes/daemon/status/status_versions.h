@@ -7,6 +7,9 @@
 
 namespace headrace::status {
 
+// Why a member has refused the node `id`. Empty if no member has.
+std::string version_conflict_of(const Survey& survey, const NodeId& id);
+
 // One trouble for each program that a member has recently refused.
 std::vector<Trouble> find_other_versions(const Survey& survey, const Criteria& criteria);
 

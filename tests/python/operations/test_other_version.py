@@ -127,7 +127,11 @@ def test_a_daemon_refuses_a_node_a_leaf_and_a_client_and_status_names_them(tmp_p
         done = run("status", "--json", "--node", daemon.endpoint, code=1)
         found = json.loads(done.stdout)["troubles"]
         assert {one["code"] for one in found} == {"cluster.other_version"}
-        assert {one["subject"] for one in found} == {"anvil", "ada", leaf[2:].hex()}
+        assert sorted(one["subject"].rpartition(":")[0] or one["subject"] for one in found) == [
+            "a client of ada at 127.0.0.1",
+            "a leaf at 127.0.0.1",
+            "node anvil at tcp://127.0.0.1",
+        ]
         assert all(names(one["message"], release) for one in found)
         wait_for(lambda: daemon.log().count("member.other_version") == 3, DEADLINE)
         assert names(daemon.log(), release)
@@ -159,6 +163,16 @@ def test_a_client_and_a_command_name_both_releases_without_waiting(release, coun
         done = run("status", "--node", endpoints, "--timeout", "1h", code=3)
         assert done.stdout == "REFUSED\n"
         assert names(done.stderr, release)
+
+
+def test_a_worker_gives_the_version_as_the_only_cause(tmp_path, release):
+    (tmp_path / "shop.py").write_text(
+        'import headrace\napp = headrace.App("shop")\n@app.task\ndef mail(): ...\n'
+    )
+    with other_node(release) as node:
+        done = run("worker", "shop:app", "--node", node, cwd=tmp_path, code=1)
+    assert names(done.stderr, release)
+    assert "no node answers" not in done.stderr
 
 
 def test_the_waits_of_a_node_name_the_node_that_it_has_refused(release):

@@ -4,7 +4,7 @@
 #include "core/call/report_calls.h"
 #include "core/wire/call.h"
 #include "headrace/limits/membership.h"
-#include "tests/unit/peer/job_world.h"
+#include "tests/unit/peer/set_world.h"
 
 namespace headrace {
 namespace {
@@ -61,7 +61,7 @@ TEST_CASE_METHOD(VersionWorld, "A node or leaf of another version is refused, an
   TestPeer& other = is_leaf ? add_leaf(2) : add(2, false);
   other.has_other_version = true;
   settle();  // No timer has fired.
-  CHECK(logged(owner, is_leaf ? "leaf " + other.id().hex() : "node node-2 at c2 runs") == 1);
+  CHECK(logged(owner, is_leaf ? "a leaf runs" : "node node-2 at c2 runs") == 1);
   CHECK(logged(other, "at c1 runs Headrace") == 1);
 
   const auto add = next_call();
@@ -113,6 +113,55 @@ TEST_CASE_METHOD(VersionWorld, "A node refuses any number of clients, and report
     CHECK(greet_as(std::to_string(i)).code != 0);
   CHECK(refused_by(owner).size() == limits::kRefusedPeers);
   CHECK(logged(owner, "a client of") == limits::kRefusedPeers);
+}
+
+TEST_CASE("A refused store is not forgotten, and loses neither its set, queue nor schedule") {
+  SetWorld w;
+  w.share();
+  call::ChangeSchedule tick = w.every_second(DeclaredBy::kPerson);
+  tick.definition.failover = true;
+  w.schedule_call(w.other, tick);
+  w.move(w.host, w.other);
+  w.other.has_other_version = true;
+  REQUIRE(w.restart(w.other));
+  w.advance(3min);
+
+  const auto fires_at = [&] {
+    return w.schedule_call(w.host, call::ViewSchedules{"tick"}).rows.at(0).info.fires_at;
+  };
+  const call::ChangeReplicas recover{.how = call::ChangeReplicas::How::kRecover, .name = "main"};
+  const call::MoveQueue force{{}, "default", w.host.id(), true};
+  const call::ChangeSetting forget{{}, "$store." + w.other.id().hex(), Bytes("\xc2")};
+  for (const Error& error :
+       {w.request(recover).error(), w.request(force).error(), w.request(forget).error()}) {
+    CHECK(error.code == Code::kInUse);
+    CHECK_THAT(error.message, Catch::Contains("node node-2 at c2 runs Headrace"));
+  }
+  CHECK(fires_at() != w.host.id());
+
+  w.other.cut = true;
+  w.advance(61s);
+  CHECK(fires_at() == w.host.id());
+  CHECK(w.request(recover));
+  CHECK(w.request(force));
+  CHECK(w.request(forget));
+}
+
+TEST_CASE_METHOD(VersionWorld, "A durable registration fails while all other stores are refused") {
+  const bool has_seed = GENERATE(true, false);
+  advance(1s);
+  if (!has_seed) configure = [](PeerConfig& config) { config.seeds.clear(); };
+  TestPeer& reader = add(2, true);
+  reader.has_other_version = true;
+  const auto declared = next_call();
+  reader.peer->ask(now, declared, call::Declare{"billing", {{"order"}}}, now.mono + 30s);
+  advance(100ms);
+  if (!has_seed) owner.peer->on_heard_of(now, reader.id(), "c2");
+  REQUIRE(until([&] { return reader.answers.contains(declared); }));
+  REQUIRE_FALSE(reader.answers.at(declared));
+  CHECK_THAT(reader.answers.at(declared).error().message,
+             Catch::Contains("different protocol versions"));
+  CHECK(reader.peer->store()->relay->registrations().size() == 0);
 }
 
 }  // namespace headrace

@@ -11,6 +11,7 @@ from typing import Any
 
 from .. import _log
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _StoreList
+from .._reasons import OTHER_VERSION, reason_of
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
 from .leaves import LeafNode
@@ -59,7 +60,8 @@ def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[No
     try:
         keywords = _wait_for_node(options, stores)
     except (Unreachable, Timeout) as error:
-        if not _LOOPBACK.match(stores.seeds) or stores.knows_other_store:
+        has_answered = reason_of(error) == OTHER_VERSION
+        if has_answered or not _LOOPBACK.match(stores.seeds) or stores.knows_other_store:
             # The advice to pass --data would lead to a second store.
             raise WorkerError(f"cannot join the cluster: {error}") from None
         raise WorkerError(
