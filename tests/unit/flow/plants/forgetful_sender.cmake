@@ -5,4 +5,4 @@ mistake(core/flow/window_sender.cc [[
   session_ = {};
   limit_ = used_ = burned_ = passed_ = heard_burned_ = ask_ = 0;]])
 mistake(core/flow/window_sender.cc [[
-  if (state.passed > sent() || state.burned > burned_) return;  // no honest receiver counts more]] "")
+  if (state.passed > sent() || state.burned > burned_) return;]] "")
