@@ -224,7 +224,7 @@ def test_an_event_that_kills_its_program_is_dead_and_its_neighbours_are_not(site
 
 
 def fill_up(disk):
-    """To the last byte."""
+    """To the last byte. A running node could release its ballast, which this would take too."""
     with (disk / "filler").open("ab", buffering=0) as file:
         for size in (1 << 20, 1024, 1):
             with pytest.raises(OSError) as full:
@@ -240,11 +240,12 @@ def test_a_publisher_on_a_full_disk_opens_sends_and_drops(site, restart):
     shop, bank = site.two("bill", "audit")
     bank.do("listen('bill')")
     shop.do("box.pause('bill'), box.pause('audit'), send(*range(100), size=10_000)")
-    if restart:
-        shop.kill()
+    shop.kill() if restart else shop.pause()
     filler = fill_up(disk)
     if restart:
         shop = site.start("shop", bank)
+    else:
+        shop.resume()
     shop.until("box.resume('bill') is None")
     assert shop.ask("box.drop('audit')") == 100
     shop.settle()
@@ -261,11 +262,12 @@ def test_a_destination_on_a_full_disk_opens_handles_and_drops(site, restart):
     shop, bank = site.two("bill", "audit")
     shop.do("send(*range(100), size=10_000)")
     shop.settle()
-    if restart:
-        bank.kill()
+    bank.kill() if restart else bank.pause()
     filler = fill_up(disk)
     if restart:
         bank = site.start("bank", shop)
+    else:
+        bank.resume()
     bank.until("box.drop('audit') >= 0")
     bank.do("listen('bill')")
     bank.settle()
