@@ -3,11 +3,12 @@
 import contextlib
 import json
 import socket
+import sys
 import threading
 
 import headrace
 import pytest
-from processes import Daemon, run
+from processes import Daemon, run, run_command
 from waiting import wait_for
 
 DEADLINE = 30
@@ -170,7 +171,8 @@ def test_a_worker_gives_the_version_as_the_only_cause(tmp_path, release):
         'import headrace\napp = headrace.App("shop")\n@app.task\ndef mail(): ...\n'
     )
     with other_node(release) as node:
-        done = run("worker", "shop:app", "--node", node, cwd=tmp_path, code=1)
+        worker = [sys.executable, "-m", "headrace", "worker", "shop:app", "--node", node]
+        done = run_command(worker, cwd=tmp_path, code=1)
     assert names(done.stderr, release)
     assert "no node answers" not in done.stderr
 
