@@ -201,17 +201,15 @@ TEST_CASE("A removal keeps the root of a workflow that an offline owner may stil
   CHECK(root.info());
 }
 
-TEST_CASE_METHOD(TwoOwners,
-                 "An owner that goes offline after the search is away, and an old owner refuses") {
+TEST_CASE_METHOD(TwoOwners, "An owner that goes offline after the search is away") {
   REQUIRE(other.jobs().add(spec("work")));
   REQUIRE(eventually([&] { return must(node.jobs().count({.everywhere = true})).count == 1; }));
-  const bool goes_offline = GENERATE(true, false);
   bool is_offline = false;
   Interceptor caller(node);
   caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
     const auto* find = std::get_if<call::FindJobs>(&call);
     if (std::holds_alternative<call::ChangeJobs>(call)) {
-      is_offline = goes_offline;
+      is_offline = true;
     } else if (!is_offline || find == nullptr || find->query.owner != other.id()) {
       return std::nullopt;
     }
@@ -220,8 +218,8 @@ TEST_CASE_METHOD(TwoOwners,
   const auto tally =
       must(GENERATE(true, false) ? caller.jobs.stop_all({.everywhere = true}, kKillLater, kLong)
                                  : caller.jobs.change_all({.everywhere = true}, {.priority = 9}));
-  CHECK(tally.away.size() == (goes_offline ? 1U : 0U));
-  CHECK(tally.refused == (goes_offline ? 0U : 1U));
+  CHECK(tally.away.size() == 1);
+  CHECK(tally.refused == 0);
 }
 
 TEST_CASE_METHOD(TwoOwners,

@@ -108,7 +108,7 @@ TEST_CASE("messages of a turn travel in one frame that names both ends") {
   REQUIRE(turn_until(a, b, [&] { return !b.received.empty(); }));
   const auto& got = b.received.front();
   CHECK(got.lane == Lane::kControl);
-  CHECK(got.head == wire::FrameHead{1, 9, node(1), 101, node(2), 102});
+  CHECK(got.head == wire::FrameHead{wire::kProtocolVersion, 9, node(1), 101, node(2), 102});
   CHECK(got.messages == std::vector<Bytes>{message(5, 'a'), message(5, 'b')});
   CHECK(a.links.idle());
 }
