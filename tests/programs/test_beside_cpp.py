@@ -213,6 +213,12 @@ def test_random_arrays_come_back_equal_from_cpp(node, way):
             "uses a name twice",
         ),
         (
+            "struct B { int x, y; }; constexpr auto headrace_fields(const B*) { return std::tuple"
+            '{hr::field("x", &B::x)}; } auto v = hr::Task<B>("t").bind();',
+            "a member that its headrace_fields() does not list",
+        ),
+        ("#include <map>\nauto v = hr::pack(std::multimap<std::string, int>{});", "map of vectors"),
+        (
             'auto f(hr::Node& n) { return hr::Task<A, int>("t").consume(n, [] { return 1; }); }',
             "must be `T(const Args& args)`",
         ),
@@ -221,7 +227,7 @@ def test_random_arrays_come_back_equal_from_cpp(node, way):
             "must be `void(const T& value)`",
         ),
     ],
-    ids=["derived", "repeated", "handler", "callback"],
+    ids=["derived", "repeated", "omitted", "multimap", "handler", "callback"],
 )
 def test_a_mistake_in_cpp_is_one_compile_error_with_the_remedy(tmp_path, code, words):
     (tmp_path / "main.cc").write_text(

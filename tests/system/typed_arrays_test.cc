@@ -71,23 +71,49 @@ struct Orphan : Renamed {
 [[maybe_unused]] constexpr auto headrace_fields(const Orphan* /*type*/) {
   return std::tuple{field("own", &Orphan::own)};
 }
-template <typename T>
-constexpr bool kOmitsMembers =
-    packing::omits_members<T>(static_cast<const packing::Description<T>*>(nullptr));
-static_assert(kOmitsMembers<Orphan> && !kOmitsMembers<Redescribed> && !kOmitsMembers<Renamed>);
+static_assert(packing::omits_members<Orphan>());
+static_assert(!packing::omits_members<Redescribed>() && !packing::omits_members<Renamed>());
 static_assert(!packing::outgrows_description<Renamed>());
 static_assert(!packing::outgrows_description<Redescribed>());
 static_assert(packing::outgrows_description<Grown>());
 static_assert(packing::outgrows_description<BelowGrown>());
 
-struct Forgetful {
-  int sent = 0;
-  std::string forgotten{};
-  std::multimap<std::string, int> marks{};
+struct Point {
+  int x = 0, y = 0;
 };
-constexpr auto headrace_fields(const Forgetful* /*type*/) {
-  return std::tuple{field("sent", &Forgetful::sent), field("marks", &Forgetful::marks)};
+[[maybe_unused]] constexpr auto headrace_fields(const Point* /*type*/) {
+  return std::array{field("x", &Point::x), field("y", &Point::x)};
 }
+static_assert(packing::omits_members<Point>());
+
+template <bool kIsMarked>
+struct Constructed {
+  Constructed() : value(2) {}
+  double value;
+  unsigned flag : 1 = 0;
+};
+template <bool kIsMarked>
+constexpr auto headrace_fields(const Constructed<kIsMarked>* /*type*/) {
+  const auto value = field("value", &Constructed<kIsMarked>::value);
+  if constexpr (kIsMarked) {
+    return std::tuple{value, others_not_sent()};
+  } else {
+    return std::tuple{value};
+  }
+}
+static_assert(packing::omits_members<Constructed<false>>());
+
+struct Padded {
+  Padded() : first('a') {}
+  char first;
+  double middle = 0;
+  char last = 'z';
+};
+[[maybe_unused]] constexpr auto headrace_fields(const Padded* /*type*/) {
+  return std::tuple{field("middle", &Padded::middle), not_sent(&Padded::first),
+                    not_sent(&Padded::last)};
+}
+static_assert(!packing::omits_members<Padded>());
 
 struct Raw {
   static constexpr auto kType = "Holder";
@@ -176,22 +202,8 @@ TEST_CASE("typed: large arrays travel in the payload, which a subscriber shares"
   CHECK_THAT(too_large.error().message, Catch::Contains("the limit is 64 MiB"));
 }
 
-TEST_CASE("typed: members that are not sent are logged once, unless they are marked") {
-  Slot<std::string> log;
-  const auto note = [&](const NodeNote& one) {
-    if (one.code == "typed.data_not_sent")
-      log.change([&](std::string& all) { all += one.text + '\n'; });
-  };
-  TestNode node({.note = note});
-  packing::check_description<Holder<std::vector<Redescribed>>>(&node);
-  for (int use = 0; use != 2; ++use)
-    packing::check_description<Holder<std::optional<Forgetful>>>(&node);
-  must(node.close());
-  CHECK(log.wait([](const std::string& all) {
-    return std::ranges::count(all, '\n') == 2 &&
-           all.find("Forgetful has more members") != std::string::npos &&
-           all.find("'marks'") != std::string::npos;
-  }));
+TEST_CASE("typed: members that are marked are not sent") {
+  CHECK(pack(Constructed<true>{}) == Value{{"value", 2.0}});
   CHECK(pack(Redescribed{{2}}) == Value{{"value", 2.0}, {"gain", nullptr}, {"extra", nullptr}});
 }
 

@@ -157,8 +157,6 @@ Result<Consumer> consume(const Task<Args, T>& task, Node& node,
       return spawner->spawn(call, job);
     };
   }
-  packing::check_description<Args>(&node);
-  packing::check_contents<T>(&node);
   consumer.one_thread = true;
   const runtime::UntypedTask untyped{task.topic(), task.options()};
   return untyped.consume(node, std::move(run), std::move(consumer));

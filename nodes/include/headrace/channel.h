@@ -60,7 +60,6 @@ class Channel {
   Result<Published> publish(Node& node, const T& value, Millis timeout = kPublishTimeout,
                             const PublishOptions& options = {}) const {
     if constexpr (is_described()) {
-      packing::check_description<T>(&node);
       packing::PayloadArrays arrays;
       const ParamSet params = Codec<T>::encode_apart(value, arrays);
       return type().publish(node, topic_, params, arrays, timeout, options);
@@ -93,12 +92,11 @@ class Channel {
   // registration makes that event DEAD instead.
   template <typename F>
   Result<Registration> subscribe(Node& node, F callback, OnOptions options = {}) const {
-    return node.subscribe(std::string(topic_), decoding(node, std::move(callback)),
-                          std::move(options));
+    return node.subscribe(std::string(topic_), decoding(std::move(callback)), std::move(options));
   }
   template <typename F>
   Result<Registration> on(Node& node, F callback, OnOptions options = {}) const {
-    return node.on(std::string(topic_), decoding(node, std::move(callback)), std::move(options));
+    return node.on(std::string(topic_), decoding(std::move(callback)), std::move(options));
   }
 
   // Decodes an event that you have received yourself, for example from a client's subscription.
@@ -125,7 +123,6 @@ class Channel {
   }
   static auto encode(const T& value, const auto& send) {
     if constexpr (is_described()) {
-      packing::check_description<T>(nullptr);
       packing::PayloadArrays arrays;
       const ParamSet params = Codec<T>::encode_apart(value, arrays);
       const auto in_place = arrays.in_place();
@@ -142,7 +139,6 @@ class Channel {
                           [[maybe_unused]] const auto& share) {
     if (!type().matches(headers)) return fail(type().mismatch(headers));
     if constexpr (is_described()) {
-      packing::check_description<T>(nullptr);
       return Codec<T>::decode_shared(params, payload.empty() ? PayloadView() : share());
     } else {
       return Codec<T>::decode(params, payload);
@@ -155,7 +151,7 @@ class Channel {
                   "Subscription with asio::async_next(), and decode() each event");
   }
   template <typename F>
-  static auto decoding([[maybe_unused]] Node& node, F callback) {
+  static auto decoding(F callback) {
     static_assert(std::invocable<F&, T, const Event&> || std::invocable<F&, T>,
                   "the callback of a Channel<T> must be `void(const T& value)` or "
                   "`void(const T& value, const headrace::Event& event)`");
@@ -165,7 +161,6 @@ class Channel {
     } else {
       refuse_coroutine<ReturnsAwaitable<F, T>>();
     }
-    if constexpr (is_described()) packing::check_description<T>(&node);
     return [shared = std::make_shared<F>(std::move(callback))](const Event& event) {
       auto value = decode(event);
       if (!value) throw runtime::UndecodableEvent(value.error().message);

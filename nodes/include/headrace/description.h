@@ -6,12 +6,12 @@
 //                       not_sent(&Render::cache)};
 //   }
 //
+// The description must be constexpr and mention each member, or the program does not compile.
 // A derived struct that adds members needs a description of its own, with the inherited members.
 #pragma once
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <concepts>
 #include <cstddef>
 #include <cstdlib>
@@ -21,8 +21,6 @@
 #include <utility>
 
 namespace headrace {
-
-class Node;
 
 template <typename Struct, typename T>
 struct StructField {  // The name under which a member of a struct is packed.
@@ -37,7 +35,10 @@ template <typename Struct, typename T>
 struct UnsentMember {  // A member that a description leaves out on purpose.
   using Owner = Struct;
   using Type = T;
+  T Struct::*member = nullptr;
 };
+
+struct UnsentOthers {};  // A description leaves out, on purpose, the members that it does not list.
 
 template <typename Struct, typename T>
 constexpr StructField<Struct, T> field(std::string_view name, T Struct::*member) {
@@ -48,12 +49,14 @@ template <typename Struct, typename T>
 constexpr StructField<Struct, T> optional_field(std::string_view name, T Struct::*member) {
   return {name, member, false};
 }
-// The member is left out on purpose, and has its default value at the receiver. A member that the
-// description does not mention causes a warning in the log.
+// The member is left out on purpose, and has its default value at the receiver.
 template <typename Struct, typename T>
-constexpr UnsentMember<Struct, T> not_sent(T Struct::* /*member*/) {
-  return {};
+constexpr UnsentMember<Struct, T> not_sent(T Struct::*member) {
+  return {member};
 }
+// Like not_sent() for all members that the description does not list, including those that you add
+// later. Use it for members that you cannot name, such as private members and bit-fields.
+constexpr UnsentOthers others_not_sent() { return {}; }
 
 template <typename T>
 concept Described = requires(const T* type) { headrace_fields(type); };
@@ -63,14 +66,40 @@ namespace packing {  // This namespace is internal. It finds the mistakes in des
 template <Described T>
 using Description = decltype(headrace_fields(static_cast<const T*>(nullptr)));
 
+template <Described T>
+constexpr void each_entry(const auto& visit) {
+  std::apply([&](const auto&... one) { (visit(one), ...); },
+             headrace_fields(static_cast<const T*>(nullptr)));
+}
+
 // Calls `visit` with each StructField of the description.
 template <Described T>
 constexpr void each_field(const auto& visit) {
-  const auto if_sent = [&](const auto& one) {
+  each_entry<T>([&](const auto& one) {
     if constexpr (requires { one.name; }) visit(one);
-  };
-  std::apply([&](const auto&... one) { (if_sent(one), ...); },
-             headrace_fields(static_cast<const T*>(nullptr)));
+  });
+}
+
+// Calls `visit` once for each member that the description lists, even if several entries name it.
+template <Described T>
+constexpr void each_listed_member(const auto& visit) {
+  std::size_t position = 0;
+  each_entry<T>([&]<typename Entry>(const Entry& one) {
+    if constexpr (!std::same_as<Entry, UnsentOthers>) {
+      bool is_first = true;
+      std::size_t other_position = 0;
+      each_entry<T>([&]<typename Other>(const Other& other) {
+        if constexpr (!std::same_as<Other, UnsentOthers>) {
+          if constexpr (std::same_as<decltype(Entry::member), decltype(Other::member)>) {
+            if (other_position < position && other.member == one.member) is_first = false;
+          }
+        }
+        ++other_position;
+      });
+      if (is_first) visit(one);
+    }
+    ++position;
+  });
 }
 
 template <Described T>
@@ -84,9 +113,8 @@ constexpr bool repeats_a_name() {
   });
   return repeats;
 }
-// False for a description that is not constexpr, which check_description() examines instead.
 template <typename T>
-concept RepeatsName = std::bool_constant<repeats_a_name<T>()>::value;
+concept HasConstantDescription = requires { typename std::bool_constant<repeats_a_name<T>()>; };
 
 // C++20 cannot list the members of a struct. But an aggregate takes one initializer for each base
 // and each member, and these initializers convert to the types that `Accepts` selects.
@@ -145,33 +173,62 @@ template <typename T, std::size_t kSize>
 inline constexpr std::size_t kInitializers<T[kSize]> =
     kSize * kInitializers<T>;  // NOLINT(*-c-arrays)
 
-template <typename Struct, typename... Entry>
-inline constexpr std::size_t kDescribedMembers =
-    ((std::same_as<Struct, typename Entry::Owner> ? kInitializers<typename Entry::Type> : 0) + ... +
-     0);
+// Whether `Struct`, which is T or a base of T, declares a member that T's description does not list.
+template <typename T, typename Struct>
+constexpr bool omits_member_of() {
+  constexpr std::size_t kListed = [] {
+    std::size_t count = 0;
+    each_listed_member<T>([&]<typename Entry>(const Entry& /*one*/) {
+      if (std::same_as<Struct, typename Entry::Owner>) count += kInitializers<typename Entry::Type>;
+    });
+    return count;
+  }();
+  return kHasMoreMembers<Struct, kListed>;
+}
 
-template <typename... Entry>
-struct Listed {
-  template <typename Struct, typename T>
-  struct IsOmittedBase : std::false_type {};
-  template <typename Struct, typename T>
-    requires IsBase<Struct, T>::value
-  struct IsOmittedBase<Struct, T>
-      : std::bool_constant<kHasMoreMembers<T, kDescribedMembers<T, Entry...>>> {};
+template <typename T>
+struct BasesOf {
+  template <typename Struct, typename Base>
+  struct IsOmitted : std::false_type {};
+  template <typename Struct, typename Base>
+    requires IsBase<Struct, Base>::value
+  struct IsOmitted<Struct, Base> : std::bool_constant<omits_member_of<T, Base>()> {};
 };
 
-template <typename Struct, template <typename...> typename Tuple, typename... Entry>
-constexpr bool omits_members(const Tuple<Entry...>* /*description*/) {
-  return has_base<Listed<Entry...>::template IsOmittedBase, Struct>() ||
-         kHasMoreMembers<Struct, kDescribedMembers<Struct, Entry...>> ||
-         (kHasMoreMembers<typename Entry::Owner,
-                          kDescribedMembers<typename Entry::Owner, Entry...>> ||
-          ...);
+// The members of a class that is no aggregate cannot be counted. But the listed members cannot
+// explain a size that exceeds theirs with the most padding that any order of them could need.
+template <Described T>
+constexpr bool exceeds_listed_members() {
+  constexpr bool kHasTable = std::is_polymorphic_v<T>;
+  std::size_t alignment = kHasTable ? alignof(void*) : 1;
+  each_listed_member<T>([&]<typename Entry>(const Entry& /*one*/) {
+    alignment = std::max(alignment, alignof(typename Entry::Type));
+  });
+  const auto padded = [&](std::size_t size) {
+    return (size + alignment - 1) / alignment * alignment;
+  };
+  std::size_t most = kHasTable ? padded(sizeof(void*)) : 0;
+  each_listed_member<T>(
+      [&]<typename Entry>(const Entry& /*one*/) { most += padded(sizeof(typename Entry::Type)); });
+  return !std::is_empty_v<T> && sizeof(T) > most;
 }
-// Descriptions in other containers, such as std::array, are not examined.
-template <typename Struct>
-constexpr bool omits_members(const void* /*description*/) {
-  return false;
+
+template <Described T>
+constexpr bool omits_members() {
+  bool omits = false, is_marked = false;
+  if constexpr (std::is_aggregate_v<T>) {
+    omits = omits_member_of<T, T>() || has_base<BasesOf<T>::template IsOmitted, T>();
+  } else {
+    omits = exceeds_listed_members<T>();
+  }
+  each_entry<T>([&]<typename Entry>(const Entry& /*one*/) {
+    if constexpr (std::same_as<Entry, UnsentOthers>) {
+      is_marked = true;
+    } else {
+      omits = omits || omits_member_of<T, typename Entry::Owner>();
+    }
+  });
+  return omits && !is_marked;
 }
 
 namespace probe {
@@ -203,11 +260,23 @@ constexpr bool outgrows_description() {
   }
 }
 
-// These functions write to the log of `node`, or to standard error if `node` is null. `function`
-// is the signature of check_description(), which holds the name of the type.
-void warn_of_omitted_members(Node* node, std::string_view function);
-void warn_of_repeated_name(Node* node, std::string_view function);
-void warn_of_multimap(Node* node, std::string_view function, std::string_view field);
+// Each mistake gives one compile error.
+template <Described T>
+constexpr void check_description() {
+  static_assert(HasConstantDescription<T>,
+                "headrace_fields() must be constexpr, so that the compiler can check it");
+  static_assert(!outgrows_description<T>(),
+                "this struct adds members to a described base, and these members would not be "
+                "sent; write a headrace_fields() for the struct that lists all of its members");
+  if constexpr (HasConstantDescription<T> && !outgrows_description<T>()) {
+    static_assert(!repeats_a_name<T>(),
+                  "headrace_fields() uses a name twice; give each field its own name");
+    static_assert(!omits_members<T>(),
+                  "this struct has a member that its headrace_fields() does not list, and that "
+                  "member would not be sent; list it with field(), or leave it out with "
+                  "not_sent() or others_not_sent()");
+  }
+}
 
 }  // namespace packing
 }  // namespace headrace

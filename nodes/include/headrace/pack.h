@@ -320,6 +320,10 @@ template <Mapping T>
 struct Form<T> {
   using Key = typename T::key_type;
   static_assert(!std::same_as<Key, std::string_view>, "use std::string for the keys");
+  static_assert(
+      !StoredAsText<Key> || requires(T& map, Key key) { map.at(key); },
+      "only one entry for each key of this multimap would be sent; use a map of vectors, "
+      "or a vector of pairs");
 
   static Value write(const T& entries, Writer& writer) {
     if constexpr (!StoredAsText<Key>) return write_items(entries, writer);
@@ -403,11 +407,7 @@ struct Form<std::pair<First, Second>> : TupleForm<std::pair<First, Second>> {};
 template <Described T>
 struct Form<T> {
   static void each_field(const auto& visit) {
-    static_assert(!outgrows_description<T>(),
-                  "this struct adds members to a described base, and these members would not be "
-                  "sent; write a headrace_fields() for the struct that lists all of its members");
-    static_assert(!RepeatsName<T>,
-                  "headrace_fields() uses a name twice; give each field its own name");
+    packing::check_description<T>();
     packing::each_field<T>(visit);
   }
   static ParamSet write(const T& value, Writer& writer) {
@@ -442,46 +442,6 @@ struct Form<T> {
     return value;
   }
 };
-
-template <typename T>
-void check_description(Node* node);
-
-// Checks the described structs inside T. Returns whether T holds a multimap that is sent as a map.
-template <typename T>
-bool check_contents(Node* node) {
-  if constexpr (Described<T>) {
-    check_description<T>(node);
-    return false;
-  } else if constexpr (Mapping<T>) {
-    constexpr bool kIsMultimap = !requires(T& map, typename T::key_type key) { map.at(key); };
-    return check_contents<typename T::value_type>(node) ||
-           (kIsMultimap && StoredAsText<typename T::key_type>);
-  } else if constexpr (requires { typename T::value_type; }) {
-    return check_contents<typename T::value_type>(node);
-  } else if constexpr (requires { std::tuple_size<T>::value; }) {
-    return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
-      return (check_contents<std::remove_cv_t<std::tuple_element_t<kIndex, T>>>(node) + ... + 0) >
-             0;
-    }(std::make_index_sequence<std::tuple_size_v<T>>());
-  } else {
-    return false;
-  }
-}
-
-// Warns once in a process of the mistakes that a released program may have, and so must compile.
-template <typename T>
-void check_description(Node* node) {
-  static std::atomic<bool> is_checked{false};
-  if (is_checked.load(std::memory_order_relaxed) || is_checked.exchange(true)) return;
-  const std::string_view function = __PRETTY_FUNCTION__;
-  if constexpr (omits_members<T>(static_cast<const Description<T>*>(nullptr)))
-    warn_of_omitted_members(node, function);
-  if (repeats_a_name<T>()) warn_of_repeated_name(node, function);
-  each_field<T>([&]<typename Field>(const Field& one) {
-    if (check_contents<std::remove_cv_t<typename Field::Type>>(node))
-      warn_of_multimap(node, function, one.name);
-  });
-}
 
 }  // namespace packing
 

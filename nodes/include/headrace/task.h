@@ -146,7 +146,6 @@ class Task {
     if constexpr (std::is_void_v<T>) {
       return {};
     } else {
-      packing::check_contents<T>(nullptr);
       return unpack<T>(*value);
     }
   }
@@ -161,8 +160,6 @@ class Task {
                   "the handler of a Task<Args, T> must be `T(const Args& args)` or "
                   "`T(const Args& args, headrace::RunningJob& job)`, and may return Outcome<T> or "
                   "JobOutcome instead of T; pass a coroutine to headrace::asio::consume()");
-    packing::check_description<Args>(&node);
-    packing::check_contents<T>(&node);
     auto run = [shared = std::make_shared<F>(std::move(handler))](
                    const ParamSet& arguments, RunningJob& job) -> Result<JobOutcome> {
       auto args = unpack<Args>(arguments);
@@ -180,7 +177,6 @@ class Task {
 
  private:
   static ParamSet write(const Args& args, const JobSpec& spec) {
-    packing::check_description<Args>(nullptr);
     return packing::write_within(args, runtime::UntypedTask::argument_limit(spec));
   }
   template <typename F, typename... Given>
