@@ -82,7 +82,7 @@ void log_failure(const py::object& exception, const RunningJob& job) {
   try {
     py::module_::import("headrace._failure")
         .attr("log")(exception, job.id().hex(), from_text(job.topic()), job.attempt(),
-                     job.is_last_attempt().value_or(false), from_reason(job.stop_reason()));
+                     job.is_last_attempt().value_or(false), from_reason(peek_stop_reason(job)));
   } catch (py::error_already_set& error) {  // the program's own filters and handlers of the log
     error.discard_as_unraisable("the log of headrace");
   }
@@ -137,7 +137,7 @@ JobOutcome run_job(const Kept& kept, RunningJob& job) {
   const auto mark = begin_job_programs();
   const auto result =
       py::reinterpret_steal<py::object>(call_shielded(function.ptr(), object.get().ptr()));
-  end_job_programs(mark, job.stop_reason() != StopReason::kNone);
+  end_job_programs(mark, peek_stop_reason(job) != StopReason::kNone);
   if (!result) return failed_now(job);
   auto outcome = succeeded(result);
   const bool later = outcome.end().kind != JobEnd::Kind::kOk &&  // a future is no value

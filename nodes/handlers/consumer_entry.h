@@ -31,8 +31,6 @@ struct ConsumerEntry {
   Log warn{};
   std::function<void(std::function<void()>)> call_back{};  // Runs user code on a worker.
   std::weak_ptr<CallTarget> node{};
-  std::shared_ptr<std::atomic<MonoTime>> next_early_success_warning =
-      std::make_shared<std::atomic<MonoTime>>(MonoTime::min());
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.
@@ -43,7 +41,9 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
-  std::atomic<std::uint64_t> stops_seen{0};  // How often RunningJob::stopping() has returned true.
+  std::atomic<bool> is_closing{false};  // Stays set when a later reason replaces kClosing.
+  std::atomic<bool> has_seen_stop{false};  // The handler's own code has learned of a stop.
+  std::atomic<bool> is_complete{false};    // See RunningJob::mark_complete().
   std::atomic<StopReason> stop_reason{StopReason::kNone};
   std::atomic<MonoTime> kill_at{kNever};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().
@@ -72,6 +72,9 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   RunUpdates& open_updates();
   void stop(StopReason reason);  // Keeps a later reason that is already set.
   void disown();  // nobody waits for its end
+  // Whether a normal return of the handler would hand the job back, because the handler may have
+  // left out work after it saw a stop.
+  bool may_have_left_work(bool has_result);
 };
 
 struct JobEnded {

@@ -98,11 +98,17 @@ std::string_view RunningJob::key() const { return state_.job->terms->key; }
 std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
 Headers RunningJob::headers() const { return decode_headers(state_.job->terms->headers); }
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
-StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }
+void RunningJob::mark_complete() { state_.is_complete = true; }
+
+StopReason RunningJob::stop_reason() const {
+  const StopReason reason = state_.stop_reason.load();
+  if (reason != StopReason::kNone) state_.has_seen_stop = true;
+  return reason;
+}
 
 bool RunningJob::stopping() const {
   if (!state_.stopping.load()) return false;
-  ++state_.stops_seen;
+  state_.has_seen_stop = true;
   return true;
 }
 
@@ -114,12 +120,9 @@ std::optional<Millis> RunningJob::time_until_kill() const {
 
 void RunningJob::on_stop(std::function<void(StopReason)> callback) {
   if (!callback) return;
-  auto shared = std::make_shared<StopCallback>();
-  shared->callback = std::move(callback);
-  state_.open_updates().watch([state = &state_, shared, seen = StopReason::kNone]() mutable {
-    const auto reason = state->stop_reason.load();
-    if (std::exchange(seen, reason) == reason) return;
-    state->consumer->call_back([shared, reason] { shared->call(reason); });
+  runtime::watch_stop(*this, [run = state_.weak_from_this(), callback = std::move(callback)](StopReason reason) {
+    if (const auto state = run.lock()) state->has_seen_stop = true;
+    callback(reason);
   });
 }
 
@@ -176,6 +179,27 @@ namespace runtime {
 
 RunningJobState& state_of(const RunningJob& job) { return job.state_; }
 
+void watch_stop(const RunningJob& job, std::function<void(StopReason)> callback) {
+  auto shared = std::make_shared<StopCallback>();
+  shared->callback = std::move(callback);
+  RunningJobState& run = state_of(job);
+  run.open_updates().watch([state = &run, shared, seen = StopReason::kNone]() mutable {
+    const auto reason = state->stop_reason.load();
+    if (std::exchange(seen, reason) == reason) return;
+    state->consumer->call_back([shared, reason] { shared->call(reason); });
+  });
+}
+
+bool RunningJobState::may_have_left_work(bool has_result) {
+  if (!(has_seen_stop || wait_cancelled) || is_complete) return false;
+  const StopReason reason = stop_reason.load();
+  if (reason == StopReason::kStopped || reason == StopReason::kTimeLimit) return false;  // No result counts.
+  if (reason != StopReason::kSoftTimeLimit || is_closing) return true;
+  // A soft time limit exists so that a handler can return what it has, or add a job for the rest.
+  RunUpdates* open = updates.load();
+  return !has_result && (open == nullptr || open->outputs().empty());
+}
+
 const ParamSet& RunningJobState::stored_params() {
   if (!params) {
     auto decoded = decode_params(job->params);
@@ -194,6 +218,7 @@ RunUpdates& RunningJobState::open_updates() {
 }
 
 void RunningJobState::stop(StopReason reason) {
+  if (reason == StopReason::kClosing) is_closing = true;
   auto before = stop_reason.load();
   while (before < reason && !stop_reason.compare_exchange_weak(before, reason)) continue;
   stopping = true;

@@ -6,7 +6,6 @@
 #include "nodes/control/workflow_warnings.h"
 #include "nodes/events/waits.h"
 #include "nodes/handlers/deferred_wait.h"
-#include "nodes/handlers/early_success.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -91,6 +90,10 @@ Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
 
 void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) {
   if (run.wait_cancelled && end.kind == JobEnd::Kind::kFail) end = JobOutcome::hand_back().end();
+  if (end.kind == JobEnd::Kind::kOk &&
+      run.may_have_left_work(!end.result.empty() || end.returned_jobs > 0)) {
+    end = JobOutcome::hand_back().end();
+  }
   if (end.returned_jobs > 0) end = with_returned_workflow(run, std::move(end));
   if (end.unintended && run.consumer->warn) {
     const char* fate = end.kind == JobEnd::Kind::kCancel ? " ends in ERROR: " : " failed: ";
@@ -104,7 +107,6 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
     if (auto note = control::workflow_warning(end.outputs); note && run.consumer->warn)
       run.consumer->warn(note->code, std::move(note->text));
   }
-  if (run.stops_seen > 0 && end.kind == JobEnd::Kind::kOk) warn_of_early_success(run, end);
   if (updates != nullptr) {
     if (run.lent) take_back_now(run);
     run.stopping = true;

@@ -49,7 +49,7 @@ TaskParts::TaskParts(std::vector<JobSpec> all) {
 
 std::stop_token stop_token(RunningJob& job) {
   std::stop_source source;
-  if (runtime::state_of(job).stopping) {
+  if (job.stopping()) {
     source.request_stop();
   } else {
     job.on_stop([source](StopReason) mutable { source.request_stop(); });

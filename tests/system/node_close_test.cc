@@ -112,7 +112,9 @@ TEST_CASE("a handler that does not end in time is told to stop") {
   }));
 }
 
-TEST_CASE("handlers are told to stop when the drain begins, and what they return in it counts") {
+TEST_CASE("a handler that has seen the shutdown succeeds only if it marks its work as complete") {
+  const bool is_complete = GENERATE(false, true);
+  const bool has_callback = GENERATE(false, true);
   TemporaryDirectory directory;
   std::optional<JobId> id;
   {
@@ -121,15 +123,19 @@ TEST_CASE("handlers are told to stop when the drain begins, and what they return
     Slot<bool> started;
     const auto consumer = must(node.consume("t", [&](RunningJob& job) {
       started.change([](bool& value) { value = true; });
-      return JobOutcome::ok(Value(eventually([&] { return job.stopping(); })));
+      const auto called = std::make_shared<std::atomic<bool>>(false);
+      if (has_callback) job.on_stop([called](StopReason) { *called = true; });
+      const bool told = eventually([&] { return has_callback ? called->load() : job.stopping(); });
+      if (is_complete) job.mark_complete();
+      return JobOutcome::ok(Value(told));
     }));
     id = must(node.jobs().add(spec("t"))).id();
     REQUIRE(started.wait([](bool value) { return value; }));
     must(node.close(kLong));
   }
   const auto info = must(open_owner(directory).jobs().get(*id));
-  CHECK(info.state == JobState::kSucceeded);
-  CHECK(info.result == Value(true));
+  CHECK(info.state == (is_complete ? JobState::kSucceeded : JobState::kQueued));
+  if (is_complete) CHECK(info.result == Value(true));
 }
 
 TEST_CASE("closing returns after its drain, names what still runs, and others get its jobs") {
@@ -182,6 +188,7 @@ TEST_CASE("the end of a consumer tells its handlers to stop and waits for them")
       started.change([](bool& value) { value = true; });
       const bool told = eventually([&] { return job.stopping(); });
       ended = true;
+      job.mark_complete();
       return JobOutcome::ok(Value(told));
     }));
     handle = must(node.jobs().add(spec("t")));

@@ -104,6 +104,7 @@ TEST_CASE(
   std::optional consumer = must(node->consume("work", [&](RunningJob& job) {
     job.on_stop([later = job.defer()](StopReason) {
       std::this_thread::sleep_for(Millis{50});
+      later.job().mark_complete();
       later.finish(JobOutcome::ok(7));
     });
     ++begun;

@@ -95,6 +95,7 @@ TEST_CASE("When its consumer ends, a deferred run in an order has time to stop")
   const std::jthread ending([&] { runs.end(); });
   REQUIRE(eventually([&] { return run.job().stopping(); }));
   std::this_thread::sleep_for(Millis{200});
+  run.job().mark_complete();
   run.finish(JobOutcome::ok(7));
   CHECK(must(job.result(kLong)) == Value(7));
   CHECK(other.begun == 0);

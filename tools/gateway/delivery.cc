@@ -160,6 +160,7 @@ bool Delivery::has_soft_notice() const {
 }
 
 void Delivery::finish(Report& report) {
+  job().mark_complete();  // A worker that has obeyed a stop reports that it hands the job back.
   if (const auto added = add_with_success(job(), report.additions); !added) {
     deferred_.finish(
         JobOutcome::fail("its jobs and events cannot be stored: " + added.error().message));

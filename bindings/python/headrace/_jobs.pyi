@@ -67,13 +67,23 @@ class RunningJob:
 
         The job was stopped, passed a time limit or went to another worker, or the node is closing.
         An unreachable owner also sets it, if the job is ordered or has a concurrency limit.
-        Returning may still count as success, so raise `HandBack` to break off. The node warns of a
-        success after this property was true.
+        A handler that reads a true value and then returns has handed its job back, unless it calls
+        `mark_complete()`. After a soft time limit alone, a result or a follow-up job is a success.
         """
 
     @property
     def stop_reason(self) -> StopReason | None:
-        """Why `stopping` is set, or `None`."""
+        """Why `stopping` is set, or `None`. Reading a reason counts as reading `stopping`."""
+
+    def mark_complete(self) -> None:
+        """Declares that the work is done, so that returning succeeds after a true `stopping`."""
+
+    # For Headrace's own code. Reading it does not count as the handler's having seen the stop.
+    @property
+    def _stop_reason(self) -> StopReason | None: ...
+
+    # Whether a return of the handler would now hand the job back.
+    def _may_have_left_work(self, has_result: bool, /) -> bool: ...
 
     # Calls `callback(reason)` on a thread of the node each time that `stop_reason` changes, and
     # once if it is already set. The last call can come after the handler has returned.

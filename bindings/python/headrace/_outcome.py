@@ -8,6 +8,7 @@ from ._headrace import _to_seconds
 from ._types import Seconds
 
 _AGAIN = "its handler asked for another attempt"
+LEFT_EARLY = "it returned after it saw `stopping`; if its work was done, call job.mark_complete()"
 
 
 class Cancel(Exception):

@@ -100,9 +100,9 @@ class _Tracing:
         try:
             result = call(function, job)
         except BaseException as error:
-            _end(span, token, error, job.stop_reason)
+            _end(span, token, error, job._stop_reason)
             raise
-        _end(span, token, None, job.stop_reason)
+        _end(span, token, None, job._stop_reason)
         return result
 
     def _start(
@@ -161,7 +161,7 @@ class _ProcessSpan:
     def __exit__(
         self, _: type[BaseException] | None, error: BaseException | None, __: TracebackType | None
     ) -> None:
-        _end(self._span, self._token, error, self._job.stop_reason if self._job else None)
+        _end(self._span, self._token, error, self._job._stop_reason if self._job else None)
 
 
 def _end(

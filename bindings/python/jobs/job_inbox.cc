@@ -197,7 +197,7 @@ class JobInbox final {
   std::optional<InboxJob> remove(InboxTicket ticket) {
     if (find(ticket) == nullptr) return std::nullopt;
     InboxJob one = std::move(running_->extract(ticket).mapped());
-    end_job_programs(one.mark, one.job.job().stop_reason() != StopReason::kNone);
+    end_job_programs(one.mark, peek_stop_reason(one.job.job()) != StopReason::kNone);
     return one;
   }
 
@@ -226,7 +226,7 @@ std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) 
     });
     const bool open = arrivals->add([&](JobArrivals::Batch& batch) {
       batch.jobs.push_back(one);
-      if (job.stop_reason() != StopReason::kNone) batch.news.push_back(ticket);
+      if (peek_stop_reason(job) != StopReason::kNone) batch.news.push_back(ticket);
     });
     return open ? JobOutcome::later() : JobOutcome::hand_back();
   };

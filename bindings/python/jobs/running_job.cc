@@ -101,7 +101,7 @@ RunningJob live_of(const Run& run) {
 }
 
 void call_on_stop(const Run& run, const py::object& callback) {
-  live_of(run).on_stop([kept = std::make_shared<Kept>(callback.ptr())](StopReason reason) {
+  runtime::watch_stop(live_of(run), [kept = std::make_shared<Kept>(callback.ptr())](StopReason reason) {
     const CallbackGil gil;
     if (!gil) return;
     PyObject* const result = call_shielded(kept->get(), from_reason(reason).ptr());
@@ -174,7 +174,7 @@ std::string publish_output(Run& run, const py::object& topic, const py::object& 
 py::object text_or_none(std::string_view text) { return text.empty() ? py::object(py::none()) : from_text(text); }
 
 bool passes_start_check(const Run& run) {
-  return run.live && run.live->stop_reason() != StopReason::kLost &&
+  return run.live && peek_stop_reason(*run.live) != StopReason::kLost &&
          run.check.passes(runtime::mono_now());
 }
 
@@ -198,12 +198,14 @@ py::object from_reason(StopReason reason) {
   return py::none();
 }
 
+StopReason peek_stop_reason(const RunningJob& job) { return runtime::state_of(job).stop_reason; }
+
 RunningJobObject::RunningJobObject(RunningJob& job)
     : run_(new Run(job)), object_(py::cast(std::unique_ptr<Run>(run_))) {}
 
 RunningJobObject::~RunningJobObject() {
   if (run_->deferred || !run_->live) return;
-  run_->last_reason = run_->live->stop_reason();
+  run_->last_reason = peek_stop_reason(*run_->live);
   run_->live.reset();
 }
 
@@ -240,6 +242,14 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly(
           "stop_reason",
           [](const Run& run) { return from_reason(run.live ? run.live->stop_reason() : run.last_reason); })
+      .def_property_readonly(
+          "_stop_reason",
+          [](const Run& run) { return from_reason(run.live ? peek_stop_reason(*run.live) : run.last_reason); })
+      .def("mark_complete", [](const Run& run) { live_of(run).mark_complete(); })
+      .def("_may_have_left_work",
+           [](const Run& run, bool has_result) {
+             return run.live && runtime::state_of(*run.live).may_have_left_work(has_result);
+           })
       .def("_may_begin", passes_start_check)
       .def("_log_message", log_message)
       .def("_write_log_line", write_log_line)

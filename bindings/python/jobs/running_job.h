@@ -30,5 +30,7 @@ class RunningJobObject final {
 
 py::object to_running_job(const DeferredJob& job, const runtime::StartCheck& check);
 py::object from_reason(StopReason reason);  // as in `stop_reason`
+// Unlike RunningJob::stop_reason(), does not count as the handler's having seen the stop.
+StopReason peek_stop_reason(const RunningJob& job);
 
 }  // namespace headrace::python

@@ -76,7 +76,7 @@ class JobCoroutine final {
  public:
   JobCoroutine(std::shared_ptr<Operations::Table> table, RunningJob& job)
       : table_(std::move(table)), deferred_(job.defer()) {
-    job.on_stop([source = stop_](StopReason) mutable { source.request_stop(); });
+    runtime::watch_stop(job, [source = stop_](StopReason) mutable { source.request_stop(); });
   }
   // A job is unfinished here only if its execution context has been destroyed.
   ~JobCoroutine() {

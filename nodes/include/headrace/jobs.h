@@ -30,6 +30,8 @@ namespace runtime {
 struct ConsumerHandle;
 struct RunningJobState;
 RunningJobState& state_of(const RunningJob& job);
+// Like RunningJob::on_stop(), for a callback that does not tell the handler of the stop.
+void watch_stop(const RunningJob& job, std::function<void(StopReason)> callback);
 }  // namespace runtime
 
 // Receives the outcome of a call that never blocks. headrace/node.h has the rules.
@@ -132,9 +134,12 @@ class RunningJob {
   // - the job is stopped, has passed a time limit, or has been given to another worker;
   // - the job is ordered or under a concurrency limit, and its owner node is unreachable;
   // - the node is closing, or the Consumer is being destroyed.
-  // The handler's outcome may still count. So if the work is incomplete, return
-  // JobOutcome::hand_back() or fail(), not ok().
+  // A handler has seen the stop once stopping(), stop_reason() or on_stop() has reported it. From
+  // then on, ok() and continue_with() count as JobOutcome::hand_back(), unless the handler calls
+  // mark_complete(). After a soft time limit alone, a result or a follow-up job is a success too.
   bool stopping() const;
+  // Declares that the work is done, so that ok() counts although the handler has seen a stop.
+  void mark_complete();
   StopReason stop_reason() const;  // Why stopping() is true. kNone while it is false.
   // What is left of StopOptions::kill_after. Unset if no kill was ordered. Poll this while
   // stopping() is true, because a later stop can order a kill or shorten the time.

@@ -73,6 +73,7 @@ struct TaskParts {
 
 // Returns a token that is stopped when job.stopping() becomes true. Call it once in each run. The
 // stop arrives as a callback of RunningJob::on_stop(), so with Node::descriptor() in run_ready().
+// A handler whose token is stopped has seen the stop, and succeeds only after job.mark_complete().
 std::stop_token stop_token(RunningJob& job);
 
 // Returns the results of a job's parts, and blocks like RunningJob::parts(). kJobFailed: a part has

@@ -53,7 +53,7 @@ class RetryFilter:
 
     def _excludes(self, job: RunningJob, cause: BaseException) -> bool:
         """A group is excluded if one of its members is."""
-        reason = job.stop_reason
+        reason = job._stop_reason
         if reason == "time_limit" or is_interrupted_wait(cause, reason):
             return False
         cancelled = getattr(sys.modules.get("asyncio"), "CancelledError", ())

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from .._headrace import Invalid, RunningJob
 from .._job_context import AFTER_FAILURE, AppOfJob, has_failed, is_after_failure, running
-from .._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry
+from .._outcome import LEFT_EARLY, Cancel, CannotRun, GiveUp, HandBack, Retry, deciding
 from .._task_options import exception_classes
 from .._values import Signature
 from .._values.passing import PARTS
@@ -61,7 +61,6 @@ class TaskRunner:
         self._signature = signature
         self._hooks = shared_job_hooks, hooks  # Both lists may grow later.
         self._enqueue_hooks = enqueue_hooks
-        self._has_warned_of_hook = False
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
         params = self._params_of(job)
@@ -83,50 +82,32 @@ class TaskRunner:
         return call(function, job) if tracer is None else tracer.run_in_span(call, function, job)
 
     def _enter_hooks_and_call(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        outcome = None
+        between = _BetweenHooks()
         with ExitStack() as stack:
+            stack.push(between)
             for hook in chain(*self._hooks):
                 if not hook.is_async:
                     hook.enter(stack, job)
-                    stack.push(_note_failure)
-            try:
-                return self.call(function, job)
-            except _OUTCOMES as error:
-                outcome = type(error)
-                raise
-        return self._after_swallowing(job, outcome)
+                    stack.push(between)
+            result = self.call(function, job)
+            job.mark_complete()  # A hook may now read `stopping` without repeating the work.
+            return result
+        return None  # A hook has swallowed an error.
 
     async def acall_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
-        outcome = None
+        between = _BetweenHooks()
         async with AsyncExitStack() as stack:
             if (tracer := TaskRunner.tracer) is not None:
                 stack.enter_context(tracer.process(job))
+            stack.push(between)
             for hook in chain(*self._hooks):
                 await hook.aenter(stack, job)
-                stack.push(_note_failure)
-            try:
-                return await self.acall(function, job)
-            except _OUTCOMES as error:
-                outcome = type(error)
-                raise
-        return self._after_swallowing(job, outcome)
-
-    def _after_swallowing(self, job: RunningJob, outcome: type[Exception] | None) -> Any:
-        """A hook may turn an error into a success, but it rarely means to overrule the task."""
-        if outcome is None or self._has_warned_of_hook:
-            return
-        from .. import _log  # noqa: PLC0415 - logging is slow to import
-
-        self._has_warned_of_hook = True
-        _log.warning(
-            "task.outcome_swallowed",
-            "job %s at %s has raised %s, but an around_job hook has swallowed the exception, so "
-            "the job succeeds with None; end the hook's `except` block with `raise`",
-            job.id,
-            self._topic,
-            "Cancel" if outcome is CannotRun else outcome.__name__,
-        )
+                stack.push(between)
+            result = await self.acall(function, job)
+            job.mark_complete()
+            return result
+        return None
 
     def _params_of(self, job: RunningJob) -> dict[str, Any]:
         try:
@@ -158,6 +139,9 @@ class TaskRunner:
         return CannotRun(why)
 
     def _encode(self, job: RunningJob, result: object) -> Any:
+        # The node would do the same, but the hooks, the span and the log should show the outcome.
+        if job._may_have_left_work(result is not None):
+            raise HandBack(LEFT_EARLY)
         try:
             if isinstance(result, Workflow):
                 return self._enqueue_hooks.for_result(result._nested_spec("the returned workflow"))
@@ -192,6 +176,15 @@ def retry_filter(retry_on: object) -> RetryFilter | None:
     return RetryFilter(exception_classes(retry_on))
 
 
-def _note_failure(kind: type[BaseException] | None, *_: object) -> None:
-    """Makes the enclosing hook enqueue at once, because a failed job loses its follow-up jobs."""
-    has_failed.set(kind is not None)
+class _BetweenHooks:
+    """Sees what leaves the task or a hook, before the enclosing hook does."""
+
+    _outcome: BaseException | None = None
+
+    def __call__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if error is not None and isinstance(deciding(error), _OUTCOMES):
+            self._outcome = error
+        # The enclosing hook then enqueues at once, because a failed job loses its follow-up jobs.
+        has_failed.set(error is not None or self._outcome is not None)
+        if error is None and self._outcome is not None:
+            raise self._outcome  # A hook may swallow an error, but not the choice of an outcome.

@@ -57,7 +57,7 @@ class PoolCalls:
         occupied: Counter[ThreadPoolExecutor] = Counter()
         for call in left:
             call.left_at = call.left_at or now
-            if call.job.stop_reason == "time_limit" or now - call.left_at >= _IN_FULL_POOL:
+            if call.job._stop_reason == "time_limit" or now - call.left_at >= _IN_FULL_POOL:
                 occupied[call.pool] += 1
                 if occupied[call.pool] >= call.pool._max_workers:
                     return call.job

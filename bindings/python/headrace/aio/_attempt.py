@@ -112,6 +112,7 @@ class Attempt:
         """Cancels the handler, once for each reason, so that its clean-up is not interrupted."""
         if reason != self._cancelled_for:
             self._cancelled_for = reason
+            _ = self.job.stopping  # A handler that suppresses its cancellation has seen the stop.
             self.task.cancel(reason)
 
     def forget(self) -> None:
@@ -126,7 +127,7 @@ class Attempt:
                 if id == refused[0] and not waiter.done():
                     waiter.set_exception(refused[1])
         self._wake_keepers()
-        reason = self.job.stop_reason
+        reason = self.job._stop_reason
         if reason in _CANCELLING_REASONS:
             self.cancel(reason)
 
@@ -254,10 +255,7 @@ class Attempt:
             self._log_time_limit(error)
             inbox.fail(self._ticket, None if is_requeued else error)
         else:
-            if self.job.stop_reason is not None:
-                if self._cancelled_for is not None:
-                    # The handler has suppressed its cancellation, which counts as seeing the stop.
-                    _ = self.job.stopping
+            if self.job._stop_reason is not None:
                 await self.outlast_work()
                 self._log_time_limit(None)
             inbox.succeed(self._ticket, result)
@@ -270,7 +268,7 @@ class Attempt:
         The job thus keeps its slot and its ordering key, and the node can kill the work.
         """
         runner, job, pause = self.runner, self.job, _FIRST_PAUSE
-        is_cancelled = job.stop_reason in _CANCELLING_REASONS
+        is_cancelled = job._stop_reason in _CANCELLING_REASONS
         if not is_cancelled and not runner.inbox.is_kill_ordered(self._ticket):
             return
         while not runner.ended.done() and any(runs(job) for runs in work_checks):
@@ -281,7 +279,7 @@ class Attempt:
     def _log_time_limit(self, exception: BaseException | None) -> None:
         """The traceback of the cancellation shows where the handler was waiting."""
         job = self.job
-        if job.stop_reason == "time_limit" and job.is_last_attempt:
+        if job._stop_reason == "time_limit" and job.is_last_attempt:
             from .. import _failure  # noqa: PLC0415 - logging is slow to import
 
             if _failure.in_worker:

@@ -92,6 +92,7 @@ class RunningJob:
     json = forwarded(_headrace.RunningJob.json)
     progress = forwarded(_headrace.RunningJob.progress)
     log = forwarded(_headrace.RunningJob.log)
+    mark_complete = forwarded(_headrace.RunningJob.mark_complete)
     publish = forwarded(_headrace.RunningJob.publish)
     add = forwarded(_headrace.RunningJob.add)
     add_workflow = forwarded(_headrace.RunningJob.add_workflow)
@@ -109,6 +110,7 @@ class _JobInTest(RunningJob):
         self._sync = job
         for name in "json", "progress", "log", "publish", "add", "add_workflow", "parts":
             setattr(self, name, getattr(job, name))
+        self.mark_complete = job.mark_complete
 
     async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         return self._sync.keep(name, value, timeout)

@@ -22,7 +22,7 @@ from .._annotations import signature_of
 from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
-from .._outcome import Cancel, CannotRun, HandBack, deciding
+from .._outcome import LEFT_EARLY, Cancel, CannotRun, HandBack, deciding
 from .._task_options import TEMPLATE_KEYWORDS
 from .._tasks.app import App
 from .._tasks.templates import Templates
@@ -87,6 +87,9 @@ class _Attempt:
 
     def to_json(self, returned: object) -> Any:
         """Returns the task's result as JSON values. Raises `Cancel` if no node can store them."""
+        if self._job._may_have_left_work(returned is not None):
+            raise HandBack(LEFT_EARLY)
+        self._job.mark_complete()  # The signal stays true even if a receiver reads `stopping`.
         if isinstance(returned, Workflow):
             return returned
         try:
@@ -103,7 +106,7 @@ class _Attempt:
 
     def succeed(self, value: object) -> None:
         job = self._job
-        if (reason := job.stop_reason) == "time_limit":
+        if (reason := job._stop_reason) == "time_limit":
             self._finish_overdue()
         elif reason == "stopped":  # The owner discards the result.
             self._finish_stopped()
@@ -136,7 +139,7 @@ class _Attempt:
 
         Raises CannotRun if the last attempt has failed because the arguments do not fit.
         """
-        reason, cause = self._job.stop_reason, deciding(exception)
+        reason, cause = self._job._stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
             return  # The process is about to be killed, so its parent sends the signal.
         if (
@@ -180,15 +183,15 @@ class _Attempt:
         finished = None if status == Status.READY else datetime.now(timezone.utc)
         _results.update(self._result, status=status, finished_at=_calls.local(finished), **fields)
         is_late = (lambda: False) if is_confirmed else self._is_late
-        reason = self._job.stop_reason
+        reason = self._job._stop_reason
         self._send(signals.task_finished, is_late)
-        if not is_confirmed and self._job.stop_reason != reason:
+        if not is_confirmed and self._job._stop_reason != reason:
             self._revise(status)
 
     def _send(self, signal: Any, is_late: Callable[[], bool]) -> None:
-        was_overdue = self._job.stop_reason == "time_limit"
+        was_overdue = self._job._stop_reason == "time_limit"
         receivers = self._sender.send(signal, self._result, is_late)
-        if receivers and not was_overdue and self._job.stop_reason == "time_limit":
+        if receivers and not was_overdue and self._job._stop_reason == "time_limit":
             _log.warning(
                 "django.receiver_too_slow",
                 "job %s has exceeded its time limit in a receiver of %s (%s), so the attempt fails "
@@ -200,7 +203,7 @@ class _Attempt:
 
     def _revise(self, sent: Any) -> None:
         """Sends a new signal if a stop or the time limit has outdated `sent` in its receivers."""
-        reason = self._job.stop_reason
+        reason = self._job._stop_reason
         after_failure = Status.FAILED if self._job.is_last_attempt else Status.READY
         if reason == "stopped" and sent != Status.FAILED:
             self._finish_stopped()
@@ -208,7 +211,7 @@ class _Attempt:
             self._finish_overdue()
 
     def _is_late(self) -> bool:
-        return self._job.stop_reason in ("lost", "time_limit")
+        return self._job._stop_reason in ("lost", "time_limit")
 
 
 def _as_fields(value: object) -> object:

@@ -199,6 +199,14 @@ class Attempt:
     def stop_reason(self) -> str | None:
         return "stopped" if self.stopping else None
 
+    _stop_reason = stop_reason
+
+    def mark_complete(self) -> None:
+        self._live()
+
+    def _may_have_left_work(self, has_result: bool, /) -> bool:
+        return False  # The result of a stopped job is ignored anyway.
+
     @property
     def kept(self) -> dict[str, Any]:
         kept: dict[str, Any] = as_stored(self._live().kept)
