@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/trust/pairing_advice.h"
 #include "headrace/limits/security.h"
@@ -85,7 +86,9 @@ Result<void> choose_cluster(transport::Security& security, const std::string& cl
   return fail(Code::kForbidden,
               "the credential " + shown(own.name) + " is bound to the cluster " +
                   shown(own.cluster) + ", not " + shown(cluster) +
-                  "; change --cluster (Python: cluster=), or use another credential");
+                  "; change --cluster (Python: cluster=), or get another credential from `headrace "
+                  "keygen` or `headrace pair`, with --cluster " +
+                  shell_word(printable(cluster)) + " or --all-clusters");
 }
 
 tl::unexpected<Error> has_wrong_role(const trust::Certificate& certificate, const char* need) {

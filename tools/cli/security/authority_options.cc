@@ -94,8 +94,9 @@ Result<void> issue_default_credential(const std::filesystem::path& authority,
   if (!credential) return fail(credential.error());
   if (auto written = write_credential(path, *credential, false); !written) return written;
   std::cerr << "Created this machine's credential " << shown(name)
-            << (wanted.cluster.empty() ? "" : " for the cluster " + shown(wanted.cluster)) << " in "
-            << printable(path.native()) << ".\n";
+            << (wanted.cluster.empty() ? " for all clusters"
+                                       : " for the cluster " + shown(wanted.cluster))
+            << " in " << printable(path.native()) << ".\n";
   return {};
 }
 

@@ -76,11 +76,11 @@ std::string keys_as_table(const std::vector<ListedKey>& keys, bool wide) {
     return "This machine has no credential. To join a cluster, " + trust::how_to_pair() +
            ".\nTo create a cluster, run `headrace pair` here.\n";
   }
-  const bool any_bound = std::ranges::any_of(
-      keys, [](const ListedKey& key) { return !key.certificate.cluster.empty(); });
+  const bool shows_clusters = std::ranges::any_of(
+      keys, [](const ListedKey& key) { return key.certificate.cluster != kDefaultCluster; });
   std::vector<Column> columns{
       {"NAME"}, {"ROLE"}, {"TOPICS", Fit::kShrink}, {"ISSUED", Fit::kDrop}, {"STATE"}};
-  if (any_bound) columns.insert(columns.begin() + 3, {"CLUSTER", Fit::kShrink});
+  if (shows_clusters) columns.insert(columns.begin() + 3, {"CLUSTER", Fit::kShrink});
   Table rows(std::move(columns));
   for (const auto& key : keys) {
     const auto& certificate = key.certificate;
@@ -90,7 +90,7 @@ std::string keys_as_table(const std::vector<ListedKey>& keys, bool wide) {
                     std::string(key.revoked ? "revoked" : "valid") +
                         (key.is_previous ? ", previous authority" : "") +
                         (key.own ? " (this machine)" : "")};
-    if (any_bound)
+    if (shows_clusters)
       row.insert(row.begin() + 3, certificate.cluster.empty() ? "all" : certificate.cluster);
     rows.add(std::move(row));
   }

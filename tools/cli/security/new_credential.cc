@@ -28,8 +28,8 @@ void declare_rights(Options& options) {
   add("topic", texts_value("TOPIC"),
       "Limit a client or a worker to TOPIC and the topics below it. May be repeated.");
   add("cluster", text_value("NAME"),
-      "Bind the credential to this cluster. Default: the credential opens every cluster of the "
-      "authority.");
+      "The cluster that the credential opens. Default: the cluster named \"default\".");
+  add("all-clusters", "Let the credential open every cluster of the authority.");
 }
 
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name) {
@@ -44,10 +44,17 @@ Result<trust::Certificate> requested_certificate(const Options& options, std::st
   // An unset shell variable must not silently give a credential for all clusters.
   if (options.has("cluster") && options.text("cluster").empty())
     return fail(Code::kInvalid, "option --cluster: the name is empty");
-  trust::Certificate certificate{
-      {}, std::move(name), *role, options.all("topic"), options.text_or_empty("cluster")};
+  if (options.has("cluster") && options.has("all-clusters"))
+    return fail(Code::kInvalid, "give either --cluster or --all-clusters");
+  trust::Certificate certificate{{}, std::move(name), *role, options.all("topic")};
+  if (!options.has("all-clusters"))
+    certificate.cluster = options.has("cluster") ? options.text("cluster") : kDefaultCluster;
   if (const auto good = trust::check_certificate(certificate); !good) return fail(good.error());
   return certificate;
+}
+
+bool names_clusters(const Options& options) {
+  return options.has("cluster") || options.has("all-clusters");
 }
 
 Error unknown_rights(const std::string& command) {
@@ -61,7 +68,7 @@ void inherit_rights(const Options& options, const trust::Certificate& earlier,
                     trust::Certificate& wanted) {
   if (!options.has("role")) wanted.role = earlier.role;
   if (!options.has("topic") && wanted.role == earlier.role) wanted.topics = earlier.topics;
-  if (!options.has("cluster")) wanted.cluster = earlier.cluster;
+  if (!names_clusters(options)) wanted.cluster = earlier.cluster;
 }
 
 trust::Key random_key() {
@@ -109,7 +116,8 @@ std::string topic_list(const trust::Certificate& certificate) {
 std::string certificate_summary(const trust::Certificate& certificate) {
   auto text = shown(certificate.name) + " (role " + std::string(trust::role_name(certificate.role));
   if (!certificate.topics.empty()) text += ", topics " + topic_list(certificate);
-  if (!certificate.cluster.empty()) text += "; cluster " + printable(certificate.cluster);
+  if (certificate.cluster.empty()) return text + "; all clusters)";
+  if (certificate.cluster != kDefaultCluster) text += "; cluster " + printable(certificate.cluster);
   return text + ")";
 }
 

@@ -10,10 +10,15 @@
 
 namespace headrace::cli {
 
-// Declares --role, --topic and --cluster.
+// The cluster of a node that names none.
+inline constexpr const char* kDefaultCluster = "default";
+
+// Declares --role, --topic, --cluster and --all-clusters.
 void declare_rights(Options& options);
 // The certificate, without a key, that those options ask for. kInvalid.
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name);
+// Whether the options say which clusters the credential opens.
+bool names_clusters(const Options& options);
 
 // The refusal of a replacement that would get the default role, because its earlier role is unknown.
 Error unknown_rights(const std::string& command);

@@ -97,13 +97,18 @@ class Issuer final {
                                     .second_authority = folder->file().previous()};
     const auto replaced = trusted.open(request.certificate);
     const bool is_valid = replaced && folder->is_valid(replaced->key);
-    if (is_valid && request.proof == kOfferOfProof && !options_.has("name"))
+    const bool may_keep_name = is_valid && !options_.has("name");
+    if (request.proof == kOfferOfProof &&
+        (may_keep_name || (replaced && is_elsewhere(*replaced)))) {
+      proposed_name_ = request.text;
       return PairingMessage{PairingMessage::Kind::kChallenge, trust::public_key_of(challenge_)};
-    const bool keeps_name = is_valid && request.text == replaced->name && !options_.has("name") &&
-                            is_proof_of_key(request.proof, challenge_, replaced->key, request.key);
+    }
+    const bool has_key =
+        replaced && is_proof_of_key(request.proof, challenge_, replaced->key, request.key);
+    const bool keeps_name = may_keep_name && has_key && request.text == replaced->name;
     issued_ = wanted_;
     issued_.key = request.key;
-    if (!options_.has("name")) issued_.name = request.text;
+    if (!options_.has("name")) issued_.name = has_key && !is_valid ? proposed_name_ : request.text;
     if (!options_.has("name") && !keeps_name) {
       if (auto good = check_proposed_name(*folder); !good) return fail(good.error());
     }
@@ -116,6 +121,14 @@ class Issuer final {
       return fail(unknown_rights("pair"));
     } else if (earlier != nullptr) {
       inherit_rights(options_, *earlier, issued_);
+    }
+    // Certificates and names are public, so neither alone gets a machine into another cluster.
+    if (is_elsewhere(issued_) && !(replaced ? has_key : options_.has("name"))) {
+      return fail(
+          Code::kForbidden,
+          "the credential to be replaced is not for the default cluster, and the new machine "
+          "has not proved that it has that credential; on the machine with the authority, "
+          "run \"headrace pair\" again with --cluster NAME or --all-clusters");
     }
     auto signed_certificate = folder->certify(signer_, issued_, keeps_name);
     if (!signed_certificate) return fail(signed_certificate.error());
@@ -130,6 +143,11 @@ class Issuer final {
   const std::optional<trust::Key>& replaced_key() const { return replaced_key_; }
 
  private:
+  // Whether a replacement of `earlier` would inherit other clusters than the default one.
+  bool is_elsewhere(const trust::Certificate& earlier) const {
+    return !names_clusters(options_) && earlier.cluster != kDefaultCluster;
+  }
+
   Result<void> check_proposed_name(const AuthorityFolder& folder) const {
     if (!is_machine_name(issued_.name)) {
       return fail(Code::kInvalid, "the name " + shown(issued_.name) +
@@ -146,6 +164,7 @@ class Issuer final {
   const trust::Authority& signer_;
   const trust::Certificate wanted_;
   const trust::Key challenge_ = random_key();  // A secret key.
+  std::string proposed_name_;                  // Before the challenge.
   trust::Certificate issued_;
   std::optional<trust::Key> replaced_key_;
 };

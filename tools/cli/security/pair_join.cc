@@ -133,7 +133,9 @@ std::string next_step(const Pairing& pairing) {
   if (own.role != trust::Role::kNode) return "See the cluster with: headrace status" + node;
   return worker +
          "\nTo store jobs on this machine too, start a node with: headrace node --data DIR --lan" +
-         (own.cluster.empty() ? "" : " --cluster " + shell_word(own.cluster));
+         (own.cluster.empty() || own.cluster == kDefaultCluster
+              ? ""
+              : " --cluster " + shell_word(own.cluster));
 }
 
 void print_replacement(const trust::Certificate& old, const Pairing& pairing) {
@@ -175,8 +177,8 @@ void print_joined(const Options& options, const Pairing& pairing) {
 }
 
 std::optional<std::string> option_of_other_machine(const Options& options) {
-  for (const std::string flag : {"role", "topic", "cluster", "address", "timeout", "authority",
-                                 "protect", "passphrase-file"}) {
+  for (const std::string flag : {"role", "topic", "cluster", "all-clusters", "address", "timeout",
+                                 "authority", "protect", "passphrase-file"}) {
     if (options.given(flag)) return flag;
   }
   return std::nullopt;
