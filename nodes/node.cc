@@ -261,10 +261,6 @@ Result<void> runtime::check_credential(const Node& node) {
   return runtime->usable() ? runtime->board().check_credential() : Result<void>();
 }
 
-void runtime::warn_of_unprotected_authority(const Node& node) {
-  std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
-}
-
 bool runtime::is_opening(const Node& node, std::string_view topic) {
   return std::static_pointer_cast<Runtime>(target_of(node))->plane().is_opening(topic);
 }

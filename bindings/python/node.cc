@@ -30,6 +30,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/limits/shared_memory.h"
 #include "nodes/runtime/setup.h"
+#include "nodes/trust/credential_files.h"
 
 namespace headrace::python {
 
@@ -295,8 +296,10 @@ void bind_life(NodeClass& node) {
       .def("stop", [](const NodeObject& self) { self.node->stop(); })
       .def("run", [](const NodeObject& self) { self.node->run(); })
       .def("_check_credential", [](const NodeObject& self) { take(runtime::check_credential(self.node->get())); })
-      .def("_warn_of_unprotected_authority",
-           [](const NodeObject& self) { runtime::warn_of_unprotected_authority(self.node->get()); })
+      .def("_check_authority",
+           [](const NodeObject& self) {
+             take(runtime::check_authority_is_protected(runtime::credential_path(self.node->get())));
+           })
       .def("wait_ready", wait_ready, py::arg("timeout") = 5.0)
       .def_property_readonly("id", [](const NodeObject& self) { return self.node->id(); })
       .def_property_readonly("name",

@@ -28,7 +28,6 @@
 #include "nodes/threads/signals.h"
 #include "nodes/threads/thread.h"
 #include "nodes/trust/adopted_users.h"
-#include "nodes/trust/credential_files.h"
 #include "nodes/trust/last_store.h"
 #include "nodes/trust/secure_seed.h"
 #include "transport/system/interfaces.h"
@@ -205,17 +204,6 @@ void Runtime::adopt_admitted_users() {
   log()(LogCode::info("security.users_adopted"),
         "like the private node at " + adopted->node + ", this node admits only root and the users with these IDs: " +
             join_texts(ids) + "; --allow-user chooses other users");
-}
-
-void Runtime::warn_of_unprotected_authority() {
-  if (has_looked_for_authority_.exchange(true)) return;
-  const auto file = find_unprotected_authority(setup_.protection.credential_path);
-  if (file.empty()) return;
-  log()(LogCode::warning("security.authority_readable"),
-        "every job that runs here can read the cluster's signing key in " + printable(file.native()) + "; " +
-            (file.filename() == trust::kAuthorityFile
-                 ? "run `headrace authority protect`, or `headrace authority move` to take it off this machine"
-                 : "`headrace authority finish` deletes that previous key"));
 }
 
 Result<void> Runtime::open_sockets() {

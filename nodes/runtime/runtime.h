@@ -95,7 +95,6 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   void on_closed(std::weak_ptr<const std::function<void()>> callback);  // See headrace/task.h.
   void shorten_drain(MonoTime drained_by) { drain_limit_ = std::min(drain_limit_.load(), drained_by); }
   std::vector<std::string> abandoned_jobs();  // See setup.h.
-  void warn_of_unprotected_authority();       // See setup.h.
   void stop_consumer(std::uint64_t key, std::size_t patterns);
 
   Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
@@ -163,7 +162,6 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   std::atomic<std::uint64_t> last_consumer_{0};
   std::atomic<std::size_t> consumers_{0};  // added and not stopped
-  std::atomic<bool> has_looked_for_authority_{false};
   std::mutex slots_mutex_;
   std::vector<std::weak_ptr<Slots>> slots_;  // of all consumers; guarded by slots_mutex_
   std::vector<std::weak_ptr<const std::function<void()>>> on_closed_;  // guarded by slots_mutex_

@@ -14,6 +14,7 @@
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"
+#include "nodes/trust/credential_files.h"
 
 namespace headrace::runtime {
 
@@ -199,7 +200,9 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
       if (auto allowed = authorize_consumer(*own, pattern.text()); !allowed) return fail(allowed.error());
     }
   }
-  if (!setup_.internal.supervisor) warn_of_unprotected_authority();  // Otherwise the parent warns.
+  if (!setup_.internal.supervisor) {  // Otherwise the parent has checked.
+    if (auto safe = check_authority_is_protected(setup_.protection.credential_path); !safe) return fail(safe.error());
+  }
   config.one_thread = one_thread;
   auto threads = jobs_.reserve(one_thread ? 1 : config.parallel);
   if (!threads) return fail(threads.error());

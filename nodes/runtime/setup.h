@@ -63,8 +63,6 @@ const std::filesystem::path& credential_path(const Node& node);
 trust::Mode security_mode(const Node& node);
 // kForbidden: the node has stopped, because its credential has been revoked.
 Result<void> check_credential(const Node& node);
-// Logs a warning, once, if jobs that run in this process could read an unprotected authority.
-void warn_of_unprotected_authority(const Node& node);
 
 struct Setup {
   NodeOptions options;

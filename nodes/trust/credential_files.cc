@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/trust/authority.h"
@@ -124,6 +125,29 @@ Result<FoundCredential> named_credential(std::string_view name, const std::strin
   return found;
 }
 
+Result<bool> environment_flag(const char* name) {
+  const auto value = environment_text(name);
+  const auto word = plain_name(unquoted_value(value));
+  if (word == "1" || word == "true" || word == "yes" || word == "on") return true;
+  if (word.empty() || word == "0" || word == "false" || word == "no" || word == "off") return false;
+  return fail(Code::kInvalid, std::string("invalid $") + name + ": " + shown(value) +
+                                  "; use 1, true, yes or on, or else 0, false, no or off");
+}
+
+// Empty if there is none.
+std::filesystem::path find_unprotected_authority(const std::filesystem::path& credential) {
+  for (const auto& folder :
+       {default_authority_folder(), config_folder(), credential.parent_path()}) {
+    if (folder.empty()) continue;
+    for (const char* name : {trust::kAuthorityFile, trust::kOldAuthorityFile}) {
+      auto file = PrivateFile::open(folder / name, O_RDONLY | O_NONBLOCK);
+      const auto text = file ? file->read(limits::kCredentialFileBytes).value_or("") : "";
+      if (unquoted_value(ascii_of(text)).starts_with(trust::kAuthorityPrefix)) return folder / name;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 std::filesystem::path config_folder() {
@@ -139,17 +163,26 @@ std::filesystem::path default_authority_folder() {
   return named.empty() ? config_folder() : expand_path(named);
 }
 
-std::filesystem::path find_unprotected_authority(const std::filesystem::path& credential) {
-  for (const auto& folder :
-       {default_authority_folder(), config_folder(), credential.parent_path()}) {
-    if (folder.empty()) continue;
-    for (const char* name : {trust::kAuthorityFile, trust::kOldAuthorityFile}) {
-      auto file = PrivateFile::open(folder / name, O_RDONLY | O_NONBLOCK);
-      const auto text = file ? file->read(limits::kCredentialFileBytes).value_or("") : "";
-      if (unquoted_value(ascii_of(text)).starts_with(trust::kAuthorityPrefix)) return folder / name;
-    }
-  }
-  return {};
+Result<bool> allows_plain_authority() { return environment_flag("HEADRACE_ALLOW_PLAIN_AUTHORITY"); }
+
+Result<void> check_authority_is_protected(const std::filesystem::path& credential) {
+  const auto file = ignores_ambient_security ? "" : find_unprotected_authority(credential);
+  if (file.empty()) return {};
+  const auto is_allowed = allows_plain_authority();
+  if (!is_allowed) return fail(is_allowed.error());
+  if (*is_allowed) return {};
+  const auto folder = file.parent_path() == default_authority_folder()
+                          ? ""
+                          : " --authority " + shell_word(printable(file.parent_path().native()));
+  return fail(Code::kForbidden,
+              "cannot run jobs or commands, because they could use the cluster's signing key: the "
+              "authority in " +
+                  printable(file.native()) + " has no passphrase; " +
+                  (file.filename() == trust::kAuthorityFile
+                       ? "run `headrace authority protect" + folder +
+                             "`, or take it off this machine with `headrace authority move`"
+                       : "`headrace authority finish" + folder + "` deletes that previous key") +
+                  "; if you trust all jobs with the key, set HEADRACE_ALLOW_PLAIN_AUTHORITY=1");
 }
 
 void ignore_ambient_security() { ignores_ambient_security = true; }
@@ -182,12 +215,7 @@ Result<FoundCredential> find_credential(std::string_view option) {
 
 Result<bool> wants_migration(bool option) {
   if (option || ignores_ambient_security) return option;
-  const auto value = environment_text("HEADRACE_MIGRATE");
-  const auto word = plain_name(unquoted_value(value));
-  if (word == "1" || word == "true" || word == "yes" || word == "on") return true;
-  if (word.empty() || word == "0" || word == "false" || word == "no" || word == "off") return false;
-  return fail(Code::kInvalid, "invalid $HEADRACE_MIGRATE: " + shown(value) +
-                                  "; use 1, true, yes or on, or else 0, false, no or off");
+  return environment_flag("HEADRACE_MIGRATE");
 }
 
 }  // namespace headrace::runtime

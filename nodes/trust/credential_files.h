@@ -17,9 +17,11 @@ std::filesystem::path config_folder();
 // The folder of the authority unless an option names one: $HEADRACE_AUTHORITY, or config_folder().
 std::filesystem::path default_authority_folder();
 
-// The file of an authority that this process can read and that has no passphrase, in
-// default_authority_folder(), in config_folder() or beside `credential`. Empty if there is none.
-std::filesystem::path find_unprotected_authority(const std::filesystem::path& credential);
+// Whether $HEADRACE_ALLOW_PLAIN_AUTHORITY is set. kInvalid.
+Result<bool> allows_plain_authority();
+// For a process that is to run jobs or commands. kForbidden: it can read an authority without a
+// passphrase, in default_authority_folder(), in config_folder() or beside `credential`.
+Result<void> check_authority_is_protected(const std::filesystem::path& credential);
 
 // Whether `option` or $HEADRACE_CREDENTIAL names a credential.
 bool names_credential(std::string_view option);
@@ -40,7 +42,7 @@ Result<FoundCredential> find_credential(std::string_view option);
 Result<bool> wants_migration(bool option);
 
 // From now on, only options can name a credential or ask for migration, and the process has no
-// default credential. This is for a program that acts for others.
+// default credential. This is for a program that acts for others, and runs no job itself.
 void ignore_ambient_security();
 
 }  // namespace headrace::runtime

@@ -8,6 +8,7 @@ int main(int argc, char** argv) {
   // Some benchmarks start `headrace`. That program has set its own path if it has started this one.
   const auto usual = transport::own_program().replace_filename("headrace");
   ::setenv("HEADRACE_BENCH_LAUNCHER", usual.c_str(), 0);
+  ::setenv("HEADRACE_ALLOW_PLAIN_AUTHORITY", "1", 0);  // The benchmarks run only their own jobs.
   return cli::run_main({argv + 1, argv + argc}, [](const cli::Arguments& arguments) {
     return cli::serve_launcher(arguments, bench::run_bench);
   });

@@ -417,6 +417,8 @@ def is_running(pid):
 def isolate_environment():
     """Keeps the nodes of this process and its children from other tests and the user's settings."""
     os.environ.update(HEADRACE_BEACON="off", XDG_CONFIG_HOME=os.devnull)
+    # Each use of a passphrase takes a second, so most tests leave their authority unprotected.
+    os.environ["HEADRACE_ALLOW_PLAIN_AUTHORITY"] = "1"
     for name in ("HEADRACE_AUTHORITY", "HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "HEADRACE_NODE"):
         os.environ.pop(name, None)
 

@@ -22,6 +22,7 @@ int run_node(const Arguments& arguments) {
   if (const auto code = options.parse(arguments)) return *code;
   auto plan = read_plan(options);
   if (!plan) return options.wrong(plan.error().message);
+  if (const auto safe = check_authority(*plan); !safe && !options.has("retire")) return failure(safe.error());
   if (options.has("check")) return check_node(*plan, options);
   LogWriter writer;
   if (const auto set = writer.apply(options); !set) return options.wrong(set.error().message);

@@ -5,6 +5,7 @@
 
 #include "core/rows/hosts.h"
 #include "headrace/limits/messages.h"
+#include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/http/http_server.h"
@@ -12,6 +13,7 @@
 #include "nodes/daemon/secrets.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
+#include "nodes/trust/credential_files.h"
 #include "tools/cli/daemon/database_options.h"
 #include "tools/cli/daemon/node_options.h"
 #include "tools/cli/log_options.h"
@@ -153,6 +155,18 @@ Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
     warnings.push_back(why + "; the registration receives no events until this is corrected");
   }
   return warnings;
+}
+
+Result<void> check_authority(const NodePlan& plan) {
+  const auto runs_command = [](const daemon::Declared& registration) {
+    const auto kind = daemon::find_action(registration.action);
+    return kind && (*kind)->name == "exec";
+  };
+  if (!plan.daemon.allow_exec && plan.file.consumers.empty() &&
+      std::ranges::none_of(plan.file.registrations, runs_command))
+    return {};
+  const auto found = runtime::find_credential(plan.node.credential);
+  return runtime::check_authority_is_protected(found ? found->path : std::filesystem::path());
 }
 
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {

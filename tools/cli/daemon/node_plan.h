@@ -42,6 +42,9 @@ Result<NodePlan> read_plan(Options& options);
 Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
                                                const daemon::DaemonOptions& options);
 
+// kForbidden: the daemon would run jobs or commands beside an unprotected authority.
+Result<void> check_authority(const NodePlan& plan);
+
 // Opens the node. If no port was named and the default port is taken, listens on a free port.
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service);
 

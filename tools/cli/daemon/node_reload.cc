@@ -74,6 +74,7 @@ Result<Reloader::Changes> Reloader::try_reload(bool preview) {
   }
   const auto plan = read_plan(options);
   if (!plan) return fail(plan.error());
+  if (const auto safe = check_authority(*plan); !safe) return fail(safe.error());
   const auto& file = plan->file;
   const auto inactive = check_actions(file, first_.daemon);
   if (!inactive) return fail(inactive.error());

@@ -61,7 +61,6 @@ void warn_at_start(const Options& options, const Node& node, const Log& log) {
                                                    "only with --node " +
                                                    node.endpoint() + " or $HEADRACE_NODE");
   }
-  if (options.has("allow-exec")) runtime::warn_of_unprotected_authority(node);
   if (options.has("insecure") && options.has("allow-exec")) {
     log(LogCode::warning("daemon.insecure_exec"),
         "with --insecure and --allow-exec, anyone who can reach this daemon over the network "

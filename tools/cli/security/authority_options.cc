@@ -1,5 +1,7 @@
 #include "tools/cli/security/authority_options.h"
 
+#include <unistd.h>
+
 #include <iostream>
 
 #include "core/base/utf8.h"
@@ -57,8 +59,8 @@ Result<std::optional<trust::Key>> create_authority(const Options& options,
   std::cerr << "Created the authority of a new cluster in " << printable(path.native())
             << ".\nKeep this file secret, and back up its directory.\n";
   if (file->seed) {
-    std::cerr << "The jobs of this user can read the file. To give it a passphrase, run: "
-                 "headrace authority protect\n";
+    std::cerr << "The file has no passphrase, so workers of this user refuse to start.\n"
+                 "To give it a passphrase, run: headrace authority protect\n";
   }
   return seed;
 }
@@ -111,7 +113,11 @@ void declare_authority_folder(Options& options) {
 void declare_authority(Options& options, bool may_create) {
   declare_authority_folder(options);
   auto add = options.group("Authority");
-  if (may_create) add("protect", "Give the authority a passphrase, unless it has one.");
+  if (may_create) {
+    add("protect",
+        "Give the authority a passphrase, unless it has one. At a terminal, a new authority gets "
+        "one anyway, unless $HEADRACE_ALLOW_PLAIN_AUTHORITY is 1.");
+  }
   add("passphrase-file", text_value("FILE"),
       "Read the authority's passphrase from this file or pipe, and not from the terminal.");
 }
@@ -161,7 +167,14 @@ Result<trust::Authority> open_or_create_signer(const Options& options,
 }
 
 Result<std::string> passphrase_for_new_authority(const Options& options, bool is_needed) {
-  if (!is_needed && !options.has("protect") && !options.has("passphrase-file")) return "";
+  if (!is_needed && !options.has("protect") && !options.has("passphrase-file")) {
+    const auto may_be_plain = runtime::allows_plain_authority();
+    if (!may_be_plain) return fail(may_be_plain.error());
+    // This is false for a script's input, and for a background job, which must not read.
+    const bool is_at_terminal = ::tcgetpgrp(STDIN_FILENO) == ::getpgrp();
+    if (*may_be_plain || !is_at_terminal) return "";
+    std::cerr << "Choose a passphrase for the cluster's signing key, so that jobs cannot use it.\n";
+  }
   return read_new_passphrase(options.text_or_empty("passphrase-file"), "passphrase-file");
 }
 

@@ -27,7 +27,8 @@ Result<trust::Authority> open_signer(const Options& options);
 Result<trust::Authority> open_or_create_signer(const Options& options,
                                                const trust::Certificate& wanted);
 
-// The passphrase for a new authority. Empty unless `is_needed` is set or the options ask for one.
+// The passphrase for a new authority. Empty if the command runs without a terminal or may leave the
+// authority unprotected, unless `is_needed` is set or the options ask for a passphrase.
 Result<std::string> passphrase_for_new_authority(const Options& options, bool is_needed = false);
 
 // Creates the configuration folder if it is missing, and returns its path.

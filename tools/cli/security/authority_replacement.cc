@@ -133,13 +133,14 @@ int run_authority_replace(const Arguments& arguments) {
       "Create a new authority in place of one that is old, stolen or lost, and print "
       "the steps that move the cluster to it without an outage. No running program "
       "changes yet. From now on, new credentials and revocations come from the new "
-      "authority. It has a passphrase if the old one had one.\n\n"
+      "authority. The command asks for a passphrase at a terminal, and wherever the old authority "
+      "had one.\n\n"
       "Without the old authority, run the command on any machine that has a credential.");
   options.add()(
       "credential", text_value("FILE"),
       "Learn the public key of a lost authority from this credential, not from this machine's.");
   declare_authority(options, true);
-  options.example("headrace authority replace --protect");
+  options.example("headrace authority replace");
   if (const auto code = options.parse(arguments)) return *code;
   const auto folder = authority_folder_of(options);
   const auto next = replace_authority(options, folder);

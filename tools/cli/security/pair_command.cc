@@ -36,8 +36,8 @@ int run_pair(const Arguments& arguments) {
       "whether they should, if it runs in a terminal. The machine that shows the code asks its "
       "default node or $HEADRACE_NODE for these endpoints.\n\n"
       "The first use also creates the cluster's authority (its signing key) and this "
-      "machine's credential. Jobs can read every file of their user, so pass --protect on a "
-      "machine that runs jobs.");
+      "machine's credential. It asks for a passphrase, because jobs can read every file of their "
+      "user.");
   options.rest("word");
   auto add = options.add();
   add("name", text_value("NAME"),
@@ -59,7 +59,7 @@ int run_pair(const Arguments& arguments) {
       "On the new machine, let programs keep the default address 127.0.0.1, without asking.");
   declare_rights(options);
   declare_authority(options, true);
-  options.example("headrace pair --role worker --topic shop --protect");
+  options.example("headrace pair --role worker --topic shop");
   options.example("headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
   if (const auto code = options.parse(arguments)) return *code;
   const auto port = options.number("port", 0, UINT16_MAX);

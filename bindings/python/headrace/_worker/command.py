@@ -212,7 +212,7 @@ def _run(
     at_end.callback(abandon_blocked_streams)
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node), at_end:
         service.set_trouble("the worker has not started its processes yet")
-        node._warn_of_unprotected_authority()
+        node._check_authority()
         for topic in app._consumed_tasks:  # Otherwise each child would fail with a traceback.
             _check_may_consume(node, topic)
         if options.burst and child_keywords["leaf"]:
