@@ -56,9 +56,9 @@ struct Greeting {
   // The node's revocations, if call::Hello has named another digest. Otherwise 0 and empty.
   std::uint64_t revocations_digest = 0;
   std::vector<Bytes> revocations{};
-  // Only if call::Hello has asked: the node knows no store besides `owner`, or none that is offline.
+  // Only if call::Hello has asked: the node knows no store besides `owner`.
   // Stores that have retired or been forgotten do not count.
-  bool has_only_one_owner = false, are_owners_online = false;
+  bool has_only_one_owner = false;
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -70,7 +70,7 @@ struct Greeting {
     f.id(owner).flag(owner_away).text(owner_name, limits::kNameBytes).flag(owner_is_set);
     f.flag(outside_set).flag(set_is_gone).flag(hands_over).number(revocations_digest);
     f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
-    f.flag(has_only_one_owner).flag(are_owners_online);
+    f.flag(has_only_one_owner);
   }
 };
 

@@ -26,7 +26,6 @@ void describe_other_owners(CallRouter& router, Greeting& greeting) {
     return store.id == greeting.owner || router.routing().choice().successor_of(store.id);
   });
   greeting.has_only_one_owner = others.empty();
-  greeting.are_owners_online = std::ranges::none_of(others, &OwnerInfo::away);
 }
 
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& call) {

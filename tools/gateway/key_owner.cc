@@ -34,8 +34,7 @@ KeyOwner::KeyOwner(ClientOptions link, ClientPtr usual, Background& background, 
       usual_(std::move(usual)),
       background_(background),
       log_(std::move(log)),
-      nodes_(nodes_with_any_owner(link_)),
-      began_(runtime::mono_now()) {}
+      nodes_(nodes_with_any_owner(link_)) {}
 
 ClientPtr KeyOwner::known_client() const {
   if (nodes_.empty()) return usual_;
@@ -117,7 +116,10 @@ Result<Greeting> KeyOwner::ask_who_takes_over(const NodeId& previous) const {
     if (!answer) continue;
     if (answer->owner.is_zero())
       return keys_are_out_of_reach("node " + answer->name + " has not found its store yet");
-    const bool may_take_over = previous.is_zero() ? may_guess_owner(*answer) : answer->set_is_gone;
+    // If the first node has never answered, its store is known only if there is no other choice.
+    const bool may_take_over = previous.is_zero()
+                                   ? answer->owner_is_set || answer->has_only_one_owner
+                                   : answer->set_is_gone;
     if (node == nodes_.front() || may_take_over) return answer;
     break;
   }
@@ -126,22 +128,6 @@ Result<Greeting> KeyOwner::ask_who_takes_over(const NodeId& previous) const {
                                ", does not answer; start that node, remove it from --node if it is "
                                "gone, or name the store with the "
                                "gateway's option --owner");
-}
-
-// The first node has never answered. If no store is missing, that node has probably retired.
-bool KeyOwner::may_guess_owner(const Greeting& next) const {
-  constexpr std::chrono::seconds kOutageIsNoticedWithin{15};
-  if (next.owner_is_set || next.has_only_one_owner) return true;
-  if (!next.are_owners_online || runtime::mono_now() - began_ < kOutageIsNoticedWithin)
-    return false;
-  log_(LogCode::warning("gateway.key_store_guessed"),
-       "the first node, at " + nodes_.front().text() +
-           ", has never answered, and no store is offline, so requests with an Idempotency-Key go "
-           "to the store " +
-           name_of_owner(next) +
-           "; if that node has used another store, a repeat can run twice; correct --node, or pass "
-           "--owner");
-  return true;
 }
 
 Result<ClientPtr> KeyOwner::connect_to_owner(const NodeId& owner) const {

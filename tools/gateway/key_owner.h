@@ -48,7 +48,6 @@ class KeyOwner final {
 
   Result<ClientPtr> search();
   Result<Greeting> ask_who_takes_over(const NodeId& previous) const;
-  bool may_guess_owner(const Greeting& next) const;
   Result<ClientPtr> connect_to_owner(const NodeId& owner) const;
 
   const ClientOptions link_;
@@ -57,7 +56,6 @@ class KeyOwner final {
   const Log log_;
   // Empty if the usual client keeps to one owner by itself.
   const std::vector<transport::Endpoint> nodes_;
-  const MonoTime began_;
 
   std::mutex search_mutex_;  // Guards the next two members, and is locked before `mutex_`.
   Result<void> last_search_;
