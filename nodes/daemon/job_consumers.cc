@@ -96,31 +96,23 @@ Millis grace_of(const RunningJob& job, const std::stop_token& shutdown) {
   return may_wait ? ordered : std::min(ordered, kCommandGrace);
 }
 
-// A shell would silently expand such a variable to nothing.
-void log_omitted_variables(const ChildProcess& child, RunningJob& job) {
-  if (std::ranges::count(child.environment, "HEADRACE_OMITTED=0") > 0) return;
-  for (const auto& variable :
-       omitted_variables_in(child.arguments, child.environment, job.params())) {
-    job.log("headrace: " + variable +
-            " is not set, because the value is too large or has a zero byte; read the file "
-            "$HEADRACE_PARAMS_FILE instead");
-  }
-}
-
-JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCodes& retry_on,
+JobOutcome run_command(const std::vector<std::string>& arguments, const CommandOptions& options,
                        const NodeId& node, const NodeAccess& access,
                        const std::stop_token& shutdown, RunningJob& job) {
   auto event = as_event(job, node);
   event.payload.clear();
+  auto environment = command_environment(event, access, environ);
+  if (!environment.missing.empty() && !options.allows_omitted)
+    return JobOutcome::give_up(refusal_of_missing(environment.missing, "HEADRACE_PARAMS_FILE"));
+  const ExitCodes& retry_on = options.retry_on;
   const auto whole = MemoryFile::with(line(to_json(event.params)) + '\n');
   if (!whole) return outcome_of_failed_start(whole.error().message, 0, retry_on);
   LogLines log(job);
-  ChildProcess child{arguments, command_environment(event, access, environ), job.payload(),
-                     kLongestDuration, limits::kJobPayloadBytes};
+  ChildProcess child{arguments, std::move(environment.variables), job.payload(), kLongestDuration,
+                     limits::kJobPayloadBytes};
   child.environment.push_back("HEADRACE_PARAMS_FILE=" + whole->path());
   child.environment.push_back("HEADRACE_ATTEMPT=" + std::to_string(job.attempt()));
   child.environment.push_back("HEADRACE_KEY=" + std::string(job.key()));
-  log_omitted_variables(child, job);
   child.errors = [&log](BytesView bytes) { log.take(bytes); };
   child.stopping = [&job] { return job.stopping(); };
   child.grace = [&] { return grace_of(job, shutdown); };
@@ -161,7 +153,7 @@ class ActionPool final {
 struct ConsumerPlan {
   ConsumerOptions options{};
   std::string command{};  // Of the action exec.
-  ExitCodes retry_on{};
+  CommandOptions command_options{};
   std::shared_ptr<ActionPool> pool{};  // Of the other actions.
 };
 
@@ -171,8 +163,9 @@ Result<void> plan_command(KeyValues& settings, ConsumerPlan& plan) {
   if (const auto text = settings.take("retry-on")) {
     const auto codes = parse_exit_codes(*text);
     if (!codes) settings.refuse(codes.error().message);
-    plan.retry_on = codes.value_or(ExitCodes{});
+    plan.command_options.retry_on = codes.value_or(ExitCodes{});
   }
+  plan.command_options.allows_omitted = settings.flag("allow-omitted", false);
   return settings.done();
 }
 
@@ -271,9 +264,9 @@ Result<void> check_consumer(const Declared& declared, const DaemonOptions& optio
 }
 
 JobConsumers::Handler JobConsumers::command(std::vector<std::string> arguments,
-                                            const ExitCodes& retry_on) const {
-  return [this, arguments = std::move(arguments), retry_on](RunningJob& job) {
-    return run_command(arguments, retry_on, node_.id(), access_ ? *access_ : access_to(node_),
+                                            const CommandOptions& options) const {
+  return [this, arguments = std::move(arguments), options](RunningJob& job) {
+    return run_command(arguments, options, node_.id(), access_ ? *access_ : access_to(node_),
                        stop_.get_token(), job);
   };
 }
@@ -303,7 +296,8 @@ Result<void> JobConsumers::replace(const std::vector<Declared>& declared,
       return run_action(*pool, node_, stop_.get_token(), job);
     };
     const auto added =
-        add(one->topic, plan.pool ? act : command({"/bin/sh", "-c", plan.command}, plan.retry_on),
+        add(one->topic,
+            plan.pool ? act : command({"/bin/sh", "-c", plan.command}, plan.command_options),
             plan.options);
     if (!added) {
       for (Entry* entry : started) entry->stop();

@@ -29,6 +29,12 @@ Result<void> check_consumer(const Declared& declared, const DaemonOptions& optio
 // The path of a program, which is looked up in $PATH unless `name` has a slash. kInvalid.
 Result<std::string> find_program(const std::string& name);
 
+// How a consumer runs its command.
+struct CommandOptions {
+  ExitCodes retry_on{};
+  bool allows_omitted = false;  // The command runs even if a value does not fit into its variable.
+};
+
 class JobConsumers final {
  public:
   using Handler = std::function<JobOutcome(RunningJob&)>;
@@ -38,7 +44,7 @@ class JobConsumers final {
       : node_(node), access_(std::move(access)) {}
 
   // The first of `arguments` is the program's path.
-  Handler command(std::vector<std::string> arguments, const ExitCodes& retry_on) const;
+  Handler command(std::vector<std::string> arguments, const CommandOptions& options) const;
   Result<void> add(std::string topics, Handler handler, const ConsumerOptions& options);
   // Makes the consumers from the daemon's file equal to `declared`, or changes nothing. An
   // unchanged consumer goes on. The running jobs of a changed or removed consumer finish as they

@@ -21,7 +21,7 @@ const std::vector<ActionKind>& action_kinds() {
        "password-file, tls, ca, timeout, attempts, backoff.",
        make_email},
       {"udp", "Send a datagram of JSON: to=HOST:PORT.", make_udp},
-      {"exec", "Run a command, if the daemon allows it: command, timeout.", make_exec},
+      {"exec", "Run a command, if the daemon allows it: command, timeout,\nallow-omitted.", make_exec},
       {"republish", "Publish the event under another topic: to=TOPIC.", make_republish},
       {"job", "Add a job: to=TOPIC, attempts, backoff and any job option.", make_job},
       {"null", "Only claim and count the events.", make_null},

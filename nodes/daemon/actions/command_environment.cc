@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "nodes/daemon/event_json.h"
 #include "nodes/daemon/trace_context.h"
 #include "nodes/runtime/setup.h"
@@ -13,7 +14,7 @@ namespace headrace::daemon {
 namespace {
 
 constexpr std::string_view kOurs = "HEADRACE_";
-constexpr std::size_t kOneVariable = 100 << 10;  // Linux takes 128 KiB
+constexpr std::size_t kOneVariable = 128 << 10;  // Linux takes so much, with the zero byte
 constexpr std::size_t kAllParams = 512 << 10;    // and all together a quarter of the stack's limit
 constexpr std::size_t kPointer = sizeof(char*);
 
@@ -35,13 +36,6 @@ bool is_inherited(std::string_view variable) {
          !variable.starts_with("TRACESTATE=");
 }
 
-bool mentions_variable(const std::string& text, const std::string& name) {
-  for (auto at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
-    if (!is_plain(text.substr(at + name.size(), 1))) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 NodeAccess access_to(const Node& node) {
@@ -50,8 +44,8 @@ NodeAccess access_to(const Node& node) {
           mode == trust::Mode::kPlainMigrating || mode == trust::Mode::kSecureMigrating};
 }
 
-std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
-                                             const char* const* inherited) {
+CommandEnvironment command_environment(const ClientEvent& event, const NodeAccess& node,
+                                       const char* const* inherited) {
   std::vector<std::string> all;
   for (; *inherited != nullptr; ++inherited) {
     if (is_inherited(*inherited)) all.emplace_back(*inherited);
@@ -67,12 +61,17 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
   all.push_back("HEADRACE_SEQ=" + std::to_string(event.seq));
   std::size_t bytes = 0;
   std::size_t omitted = 0;
+  std::string missing;
+  const auto omit = [&](const std::string& why) {
+    ++omitted;
+    missing = why;  // The last one names a parameter rather than all of them.
+  };
   const auto add = [&](std::string variable) {
     const auto more = variable.size() + 1 + kPointer;
-    // A zero byte would end the value early.
-    const bool fits = variable.size() < kOneVariable && bytes + more <= kAllParams &&
-                      variable.find('\0') == std::string::npos;
-    if (!fits) return void(++omitted);
+    const auto name = [&] { return "the variable " + shown(variable.substr(0, variable.find('='))); };
+    if (variable.size() >= kOneVariable) return omit(name() + " would exceed 128 KiB");
+    if (bytes + more > kAllParams) return omit(name() + " would exceed 512 KiB with the others");
+    if (variable.find('\0') != std::string::npos) return omit(name() + " cannot hold a zero byte");
     bytes += more;
     all.push_back(std::move(variable));
   };
@@ -86,6 +85,8 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
     const auto variable = as_variable(name);
     if (is_plain(variable) && (variable == name || taken.insert(variable).second)) {
       add("HEADRACE_PARAM_" + variable + "=" + (text != nullptr ? *text : line(to_json(value))));
+    } else if (is_plain(variable)) {
+      omit("the parameter " + shown(name) + " would share its variable with another parameter");
     } else if (name == "$schedule" && text != nullptr) {
       add("HEADRACE_SCHEDULE=" + *text);
     } else if (name == "$due" && value.as_time()) {
@@ -95,21 +96,12 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
     }
   }
   all.push_back("HEADRACE_OMITTED=" + std::to_string(omitted));
-  return all;
+  return {std::move(all), std::move(missing)};
 }
 
-std::vector<std::string> omitted_variables_in(const std::vector<std::string>& arguments,
-                                              const std::vector<std::string>& environment,
-                                              const ParamSet& params) {
-  std::vector<std::string> names{"HEADRACE_PARAMS"};
-  for (const auto& param : params) names.push_back("HEADRACE_PARAM_" + as_variable(param.name));
-  std::erase_if(names, [&](const std::string& name) {
-    const auto mentions = [&](const std::string& word) { return mentions_variable(word, name); };
-    const auto sets = [&](const std::string& entry) { return entry.starts_with(name + '='); };
-    return !is_plain(name) || std::ranges::none_of(arguments, mentions) ||
-           std::ranges::any_of(environment, sets);
-  });
-  return names;
+std::string refusal_of_missing(const std::string& missing, std::string_view file_variable) {
+  return "the command was not started, because " + missing + "; put such a value into the payload, or read $" +
+         std::string(file_variable) + " in the command and set allow-omitted = true (headrace job run: --allow-omitted)";
 }
 
 }  // namespace headrace::daemon

@@ -24,6 +24,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "headrace/event_queue.h"
@@ -41,13 +42,18 @@ struct NodeAccess {
 };
 NodeAccess access_to(const Node& node);
 
-// `inherited`: a null-terminated list like `environ`, of which variables of ours are left out.
-std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
-                                             const char* const* inherited);
+struct CommandEnvironment {
+  std::vector<std::string> variables;
+  // Says why a variable lacks its value. Empty if none does. A shell would expand that variable to
+  // nothing, so the command runs only if its operator allows that.
+  std::string missing;
+};
 
-// The variables for `params` that `arguments` mention, but that did not fit into `environment`.
-std::vector<std::string> omitted_variables_in(const std::vector<std::string>& arguments,
-                                              const std::vector<std::string>& environment,
-                                              const ParamSet& params);
+// `inherited`: a null-terminated list like `environ`, of which variables of ours are left out.
+CommandEnvironment command_environment(const ClientEvent& event, const NodeAccess& node,
+                                       const char* const* inherited);
+
+// The error of a command that does not run. `file_variable` names the file with all parameters.
+std::string refusal_of_missing(const std::string& missing, std::string_view file_variable);
 
 }  // namespace headrace::daemon

@@ -24,18 +24,22 @@ constexpr Millis kLongest{24 * 3'600'000};
 
 class ExecAction final : public Action {
  public:
-  ExecAction(std::string command, Millis timeout, NodeAccess node, Log output)
+  ExecAction(std::string command, Millis timeout, bool allows_omitted, NodeAccess node, Log output)
       : command_(std::move(command)),
         timeout_(timeout),
+        allows_omitted_(allows_omitted),
         node_(std::move(node)),
         output_(std::move(output)) {}
 
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
+    auto environment = command_environment(event, node_, environ);
+    if (!environment.missing.empty() && !allows_omitted_)
+      return fail(Code::kInvalid, refusal_of_missing(environment.missing, "HEADRACE_EVENT"));
     const auto whole = MemoryFile::with(line(to_json(event)) + '\n');
     if (!whole) return fail(whole.error());
     ChildProcess child;
     child.arguments = {"/bin/sh", "-c", command_};
-    child.environment = command_environment(event, node_, environ);
+    child.environment = std::move(environment.variables);
     child.environment.push_back("HEADRACE_EVENT=" + whole->path());
     child.input = event.payload;
     child.timeout = timeout_;
@@ -66,6 +70,7 @@ class ExecAction final : public Action {
 
   const std::string command_;
   const Millis timeout_;
+  const bool allows_omitted_;
   const NodeAccess node_;
   const Log output_;
 };
@@ -75,10 +80,11 @@ class ExecAction final : public Action {
 Result<std::unique_ptr<Action>> make_exec(KeyValues& settings, const ActionPlace& place) {
   auto command = settings.required("command");
   const auto timeout = settings.seconds("timeout", kTimeout, Millis{1}, kLongest);
+  const bool allows_omitted = settings.flag("allow-omitted", false);
   if (auto good = settings.done(); !good) return fail(good.error());
   if (!place.trusted) return place.forbid("register commands");
   if (!place.node) return nullptr;
-  return std::make_unique<ExecAction>(std::move(command), timeout, access_to(*place.node),
+  return std::make_unique<ExecAction>(std::move(command), timeout, allows_omitted, access_to(*place.node),
                                       place.output);
 }
 

@@ -19,12 +19,17 @@ std::map<std::string, std::string> environment(const ParamSet& params,
   inherited.push_back(nullptr);
   std::map<std::string, std::string> all;
   for (const auto& variable :
-       command_environment(event_at("a.b", params), node, inherited.data())) {
+       command_environment(event_at("a.b", params), node, inherited.data()).variables) {
     const auto equals = variable.find('=');
     REQUIRE(equals != std::string::npos);
     REQUIRE(all.emplace(variable.substr(0, equals), variable.substr(equals + 1)).second);
   }
   return all;
+}
+
+std::string missing(const ParamSet& params) {
+  const char* nothing = nullptr;
+  return command_environment(event_at("a.b", params), {"tcp://h:1"}, &nothing).missing;
 }
 
 }  // namespace
@@ -86,4 +91,14 @@ TEST_CASE("what the system would not take is left out and counted") {
   std::size_t bytes = 0;
   for (const auto& [name, value] : environment(ParamSet(many))) bytes += name.size() + value.size();
   CHECK(bytes < (1 << 20));
+}
+
+TEST_CASE("a variable without its value is reported, and a name that is no variable is not") {
+  using Catch::Contains;
+  const std::string half(70 << 10, 'x');
+  CHECK(missing({{"a", half}, {"a b", 1}, {"$hops", 1}}).empty());
+  CHECK_THAT(missing({{"a", half + half}}), Contains("'HEADRACE_PARAM_a' would exceed"));
+  CHECK_THAT(missing({{"a", half}, {"b", half}}), Contains("'HEADRACE_PARAMS' would exceed"));
+  CHECK_THAT(missing({{"a", "a\0b"s}}), Contains("zero byte"));
+  CHECK_THAT(missing({{"a-b", 1}, {"a_b", 2}}), Contains("'a-b' would share"));
 }

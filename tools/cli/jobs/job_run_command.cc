@@ -41,7 +41,10 @@ void declare_run(Options& options) {
   options.group("Failures")(
       "retry-on", text_value("CODES"),
       "More exit codes that only fail the attempt, as 75 does: for example 1,3-5, or \"any\".")(
-      "no-pause", "Keep receiving jobs after 10 failures in a row, even if other workers succeed.");
+      "no-pause", "Keep receiving jobs after 10 failures in a row, even if other workers succeed.")(
+      "allow-omitted",
+      "Run the command even if a parameter does not fit into its variable. The command must then "
+      "read $HEADRACE_PARAMS_FILE. Default: such a job is given up.");
   options.group("Network")("leaf",
                            "Listen nowhere, and connect only to the stores. A credential with "
                            "the role worker implies this.")(
@@ -62,16 +65,18 @@ void declare_run(Options& options) {
 }
 
 // An argument with spaces, or after an option such as -c or -ec, may be a script for an interpreter.
-void warn_of_unexpanded_variable(const Arguments& command) {
+Result<void> check_variables_are_expanded(const Arguments& command) {
   for (const std::string& word : command) {
-    if (word.starts_with('-') && !word.starts_with("--") && word.ends_with('c')) return;
+    if (word.starts_with('-') && !word.starts_with("--") && word.ends_with('c')) break;
     const bool has_variable = word.find("$HEADRACE_") != std::string::npos ||
                               word.find("${HEADRACE_") != std::string::npos;
     if (!has_variable || word.find_first_of(" \t\n") != std::string::npos) continue;
-    return print_warning("the command gets " + shown(word) +
-                         " as written, because the worker starts it without a shell; to expand "
-                         "variables, use sh -c '...'");
+    return fail(Code::kInvalid,
+                "the command would get " + shown(word) +
+                    " as written, because the worker starts it without a shell; to expand "
+                    "variables, or to pass this text in quotes, use sh -c '...'");
   }
+  return {};
 }
 
 WallTime run_clock() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
@@ -251,6 +256,8 @@ int run_job_run(const Arguments& arguments) {
   declare_run(options);
   if (const auto code = options.parse(arguments)) return *code;
   if (!options.has("command")) return options.wrong("COMMAND is missing");
+  if (const auto good = check_variables_are_expanded(options.all("command")); !good)
+    return options.wrong(good.error().message);
   const auto parallel = options.number("parallel", 1, limits::kParallel);
   if (!parallel) return options.wrong(parallel.error().message);
   NodeOptions chosen;
@@ -272,13 +279,11 @@ int run_job_run(const Arguments& arguments) {
   auto command = options.all("command");
   auto program = daemon::find_program(command.front());
   if (!program) return ended(options, program.error());
-  warn_of_unexpanded_variable(command);
   command.front() = std::move(*program);
   daemon::JobConsumers consumers(*node, access_for_commands(*node, chosen, stores.seeds()));
-  const auto handler = [run = consumers.command(std::move(command), *retry_on),
-                        lines = run_lines_of(options)](RunningJob& job) {
-    return run_and_tell(run, job, lines);
-  };
+  const auto handler =
+      [run = consumers.command(std::move(command), {*retry_on, options.has("allow-omitted")}),
+       lines = run_lines_of(options)](RunningJob& job) { return run_and_tell(run, job, lines); };
   const ConsumerOptions how{.parallel = static_cast<unsigned>(*parallel),
                             .pause_when_failing = !options.has("no-pause"),
                             .kills_work = true};
