@@ -37,6 +37,7 @@ COPY --from=build /opt/headrace /opt/headrace
 LABEL org.opencontainers.image.title=Headrace
 ENV PATH=/opt/headrace/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     LANG=C.UTF-8 PYTHONUNBUFFERED=1 HEALTH_URL=http://127.0.0.1:9420/healthz
+VOLUME /data
 USER 7420:7420
 WORKDIR /app
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s --retries=3 \
