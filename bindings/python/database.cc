@@ -215,9 +215,6 @@ void bind_database(py::module_& module, NodeClass& node) {
   module.def("_sqlite_file", database::sqlite_file);
   module.def("_read_secret_file",
              [](const std::string& path) { return take(database::read_secret_file(path)); });
-  module.def("_exposure_of_secret_file", [](const std::string& path) {
-    return database::exposure_of_secret_file(path).value_or("");
-  });
   module.attr("_UNREADABLE_URL") = database::kUnreadableUrl;
   module.attr("_PASSWORD_TWICE") = database::kPasswordTwice;
   module.attr("_SQLITE_HAS_NO_PASSWORD") = database::kSqliteHasNoPassword;

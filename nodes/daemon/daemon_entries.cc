@@ -11,7 +11,6 @@
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/daemon.h"
-#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/secrets.h"
@@ -82,8 +81,6 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<K
   auto action = (*kind)->make(left, {node, std::move(*topic), options, trusted, options_.logs,
                                      options_.sendmail, note, other_user});
   if (!action) return fail(action.error());
-  // The entries of the file have no number. Their secrets are checked when the file is read.
-  if (entry.number != 0) log_exposed_secrets(find_exposed_secrets(settings), options_.note);
   if (!valid) return fail(valid.error());
   return Prepared{options, {std::move(*action), note, count, totals_}};
 }

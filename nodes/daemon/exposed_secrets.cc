@@ -1,21 +1,17 @@
 #include "nodes/daemon/exposed_secrets.h"
 
+#include <fcntl.h>
 #include <strings.h>
 
 #include <algorithm>
-#include <array>
-#include <set>
 #include <string_view>
 
 #include "nodes/daemon/secrets.h"
 #include "nodes/database/drivers.h"
-#include "nodes/database/secret_file.h"
+#include "nodes/trust/private_file.h"
 
 namespace headrace::daemon {
 namespace {
-
-constexpr std::array<std::string_view, 5> kSecretFileKeys{"password-file", "database-password-file",
-                                                          "url-file", "header-file", "body-file"};
 
 // Many URLs, headers and bodies are no secret, so only the certain cases count.
 bool holds_password(const std::string& key, const std::string& text) {
@@ -30,26 +26,18 @@ bool holds_password(const std::string& key, const std::string& text) {
 
 }  // namespace
 
-std::vector<std::string> find_exposed_secrets(const std::vector<KeyValue>& settings,
-                                              const std::string& config_file) {
-  std::set<std::string> files;
-  for (const auto& setting : settings) {
-    const auto key = dashed_key(setting.key);
-    for (const auto& value : setting_lines(setting.text)) {
-      if (std::ranges::count(kSecretFileKeys, key) > 0) files.insert(value);
-      if (!config_file.empty() && holds_password(key, value)) files.insert(config_file);
-    }
-  }
-  std::vector<std::string> warnings;
-  for (const auto& file : files) {
-    if (auto warning = database::exposure_of_secret_file(file))
-      warnings.push_back(std::move(*warning));
-  }
-  return warnings;
-}
-
-void log_exposed_secrets(const std::vector<std::string>& warnings, const Log& log) {
-  for (const auto& warning : warnings) log(LogCode::warning("security.secret_readable"), warning);
+Result<void> check_passwords_are_hidden(const std::vector<KeyValue>& settings,
+                                        const std::filesystem::path& config_file) {
+  const bool has_password = std::ranges::any_of(settings, [](const KeyValue& setting) {
+    return std::ranges::any_of(setting_lines(setting.text), [&](const std::string& value) {
+      return holds_password(dashed_key(setting.key), value);
+    });
+  });
+  if (!has_password) return {};
+  const auto file = runtime::PrivateFile::open(config_file, O_RDONLY | O_NONBLOCK);
+  const auto hidden = file ? file->check_hidden() : Result<void>();
+  if (hidden) return {};
+  return fail(Code::kInvalid, "the configuration holds a password, and " + hidden.error().message);
 }
 
 }  // namespace headrace::daemon

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <iconv.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -79,26 +78,13 @@ Result<std::string> read_secret_file(const std::string& path) {
   if (!S_ISREG(file->status().st_mode)) {
     return fail(Code::kInvalid, refusal + "it is not a regular file");
   }
+  if (const auto hidden = file->check_hidden(); !hidden)
+    return fail(Code::kInvalid, hidden.error().message);
   const auto bytes = file->read(limits::kSecretFileBytes);
   if (!bytes) return fail(Code::kInvalid, bytes.error().message);
   auto secret = secret_in(*bytes);
   if (!secret) secret.error().message.insert(0, refusal);
   return secret;
-}
-
-std::optional<std::string> exposure_of_secret_file(const std::string& path) {
-  const auto file = runtime::expand_path(path);
-  struct stat status {};
-  if (::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode) ||
-      file.parent_path() == runtime::service_secrets_folder()) {
-    return std::nullopt;
-  }
-  const bool is_own = status.st_uid == ::geteuid();
-  if ((status.st_mode & (is_own ? S_IRGRP | S_IROTH : S_IROTH)) == 0) return std::nullopt;
-  const auto name = printable(file.native());
-  return "other users can read " + name + ", which holds a secret; " +
-         (is_own ? "run: chmod 600 " + name
-                 : "give the file to this program's user or group, and run: chmod o-r " + name);
 }
 
 }  // namespace headrace::database

@@ -84,8 +84,9 @@ Result<std::string> read_credential_pipe(PrivateFile& pipe) {
   return text;
 }
 
-// The result has a warning if other users can read or change the file.
-Result<FoundCredential> credential_from_file(const std::filesystem::path& path) {
+// Only its own user may have access to the default credential.
+Result<FoundCredential> credential_from_file(const std::filesystem::path& path,
+                                             bool is_default = false) {
   const auto unreadable = [](const Error& error) {
     return fail(error.code == Code::kStore ? Code::kInvalid : error.code,
                 "cannot read the credential: " + error.message);
@@ -100,11 +101,11 @@ Result<FoundCredential> credential_from_file(const std::filesystem::path& path) 
   if (!found) return found;
   // Another process could not read the credential from the path of a pipe.
   if (!is_pipe) found->path = path;
-  // systemd grants access with an ACL, whose mask looks like a permission for the file's group.
-  const auto secrets = service_secrets_folder();
-  if (!secrets.empty() && path == secrets / path.filename()) return found;
-  if (const auto hidden = file->check_private(); !hidden) found->warning = hidden.error().message;
-  return found;
+  auto hidden = is_default ? check_private_folder(path.parent_path()) : file->check_secret();
+  if (is_default && hidden) hidden = file->check_private();
+  if (hidden) return found;
+  return fail(Code::kForbidden, std::string("cannot use the ") + (is_default ? "default " : "") +
+                                    "credential: " + hidden.error().message);
 }
 
 Result<FoundCredential> named_credential(std::string_view name, const std::string& source) {
@@ -205,12 +206,7 @@ Result<FoundCredential> find_credential(std::string_view option) {
   }
   const auto folder = config_folder();
   if (folder.empty() || !is_visible(folder / "credential")) return FoundCredential{};
-  auto found = credential_from_file(folder / "credential");
-  if (const auto hidden = check_private_folder(folder); found && !hidden)
-    found->warning = hidden.error().message;
-  if (found && !found->warning.empty())
-    return fail(Code::kForbidden, "cannot use the default credential: " + found->warning);
-  return found;
+  return credential_from_file(folder / "credential", true);
 }
 
 Result<bool> wants_migration(bool option) {

@@ -29,13 +29,12 @@ bool names_credential(std::string_view option);
 struct FoundCredential {
   std::shared_ptr<const trust::Credential> credential{};  // Null if there is none.
   std::filesystem::path path{};  // Absolute. Empty if the credential was given as text.
-  std::string warning{};         // Other users can read or change a named file.
 };
 
 // Reads the credential that `option` names, or else the one that $HEADRACE_CREDENTIAL names, or
 // else the default one in $CREDENTIALS_DIRECTORY or config_folder(). A name is a path or the
-// credential's text. A missing default is no error. kInvalid, kNotFound, kForbidden. No error
-// quotes a secret.
+// credential's text. A missing default is no error. kInvalid, kNotFound. kForbidden: other users
+// can read or change the file. No error quotes a secret.
 Result<FoundCredential> find_credential(std::string_view option);
 
 // Whether `option` or $HEADRACE_MIGRATE asks for migration. kInvalid.

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <system_error>
 
 #include "core/base/shell_word.h"
@@ -66,6 +67,18 @@ bool has_trusted_owner(const struct stat& file, const std::filesystem::path& pat
          folder.st_uid == file.st_uid;
 }
 
+bool is_mount_point(const std::filesystem::path& path) {
+  std::error_code unknown;
+  const auto real = std::filesystem::canonical(path, unknown);
+  std::string escaped;
+  for (const char c : real.native()) escaped += c == ' ' ? "\\040" : std::string(1, c);
+  std::ifstream mounts("/proc/self/mounts");
+  for (std::string device, point, rest; mounts >> device >> point && std::getline(mounts, rest);) {
+    if (point == escaped) return true;
+  }
+  return false;
+}
+
 Result<void> write_atomically(const std::filesystem::path& path, std::string_view text,
                               bool replace) {
   const auto draft = write_draft(path, text);
@@ -94,37 +107,54 @@ PrivateFile::~PrivateFile() {
 
 Result<void> PrivateFile::check_private() const {
   if (!S_ISREG(status_.st_mode)) return {};
+  return check_mode(false).and_then([this] { return check_owner(); });
+}
+
+Result<void> PrivateFile::check_hidden() const {
+  if (!S_ISREG(status_.st_mode) || is_mounted_secret()) return {};
+  // That is how an administrator shares a file with a service.
+  const bool is_for_group =
+      status_.st_uid != ::geteuid() || (status_.st_uid == 0 && status_.st_gid != 0);
+  return check_mode(is_for_group);
+}
+
+Result<void> PrivateFile::check_secret() const {
+  if (!S_ISREG(status_.st_mode) || is_mounted_secret()) return {};
+  return check_hidden().and_then([this] { return check_owner(); });
+}
+
+Result<void> PrivateFile::check_mode(bool is_for_group) const {
+  const mode_t others = status_.st_mode & (is_for_group ? S_IRWXO : S_IRWXG | S_IRWXO);
+  const bool writable = (others & (S_IWGRP | S_IWOTH)) != 0;
+  const bool readable = (others & (S_IRGRP | S_IROTH)) != 0;
+  if (!writable && !readable) return {};
   const auto name = printable(path_.native());
-  const bool writable = (status_.st_mode & (S_IWGRP | S_IWOTH)) != 0;
-  const bool readable = (status_.st_mode & (S_IRGRP | S_IROTH)) != 0;
-  if (writable || readable) {
-    const std::string can = !writable ? "read " : readable ? "read and change " : "change ";
-    return fail(Code::kForbidden,
-                "other users can " + can + name + "; run: chmod 600 " + shell_word(name));
-  }
+  const std::string can = !writable ? "read " : readable ? "read and change " : "change ";
+  return fail(
+      Code::kForbidden,
+      "other users can " + can + name +
+          (is_for_group ? "; give the file to this program's user or group, and run: chmod o-rw "
+                        : "; run: chmod 600 ") +
+          shell_word(name));
+}
+
+Result<void> PrivateFile::check_owner() const {
   if (has_trusted_owner(status_, path_)) return {};
+  const auto name = printable(path_.native());
   return fail(Code::kForbidden, "user " + std::to_string(status_.st_uid) + " owns " + name +
                                     ", and can change it; if you trust the file, run: chown " +
                                     std::to_string(::geteuid()) + ' ' + shell_word(name));
 }
 
-Result<std::string> PrivateFile::check_mounted_secret() const {
-  const auto hidden = check_private();
-  if (hidden) return "";
+// A read-only file system alone proves nothing, because systemd shows a service all files that way.
+bool PrivateFile::is_mounted_secret() const {
+  if ((status_.st_mode & S_IWOTH) != 0) return false;
+  const auto folder = path_.parent_path();
+  if (!folder.empty() && (folder == service_secrets_folder() || folder == "/run/secrets"))
+    return true;
   struct statvfs mount {};
-  const bool is_read_only = ::fstatvfs(fd_, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
-  const bool all_can_read = (status_.st_mode & S_IROTH) != 0;
-  const bool is_own_group = status_.st_gid == ::getegid() || ::group_member(status_.st_gid) != 0;
-  const bool is_usual = (status_.st_mode & S_IWOTH) == 0 && has_trusted_owner(status_, path_) &&
-                        (all_can_read ? is_read_only : is_own_group);
-  const auto name = printable(path_.native());
-  if (is_usual && all_can_read) return "all users who see the read-only mount can read " + name;
-  if (is_usual)
-    return "the members of group " + std::to_string(status_.st_gid) + " have access to " + name;
-  if (!is_read_only) return fail(hidden.error());
-  return fail(Code::kForbidden,
-              "other users have access to " + name +
-                  "; mount it with the mode 0400, or with 0440 and a group of this process");
+  if (::fstatvfs(fd_, &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0) return false;
+  return is_mount_point(path_) || is_mount_point(folder);
 }
 
 // With the umask 002, a folder is writable for its group, which then has only one user.

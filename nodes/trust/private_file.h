@@ -27,10 +27,12 @@ class PrivateFile final {
   const struct stat& status() const { return status_; }
   // kForbidden if other users can read or change the file. The message names the remedy.
   Result<void> check_private() const;
-  // Like check_private(), but allows the modes of a secret that Kubernetes or Docker has mounted: a
-  // group of this process may have access, and all users may read on a read-only mount. Returns a
-  // warning about such a mode, or an empty string.
-  Result<std::string> check_mounted_secret() const;
+  // Like check_private(), for a file that an administrator or a platform may have provided. A group
+  // may have access to a file of another user or of root. The secrets that systemd, Docker and
+  // Kubernetes mount are protected by other means than their mode.
+  Result<void> check_secret() const;
+  // Like check_secret(), but any user may own the file.
+  Result<void> check_hidden() const;
 
   // Reads to the end. kInvalid: the file is a folder, or has more than `most` bytes.
   Result<std::string> read(std::size_t most);
@@ -43,6 +45,10 @@ class PrivateFile final {
 
  private:
   PrivateFile(std::filesystem::path path, int fd) : path_(std::move(path)), fd_(fd) {}
+
+  Result<void> check_mode(bool is_for_group) const;
+  Result<void> check_owner() const;
+  bool is_mounted_secret() const;
 
   std::filesystem::path path_;
   int fd_;

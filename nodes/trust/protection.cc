@@ -28,14 +28,9 @@ Result<Protection> with_credential(std::string_view option, Mode mode,
   if (!found->credential) return Protection{};
   auto revocations = load_revocations(*found->credential, data);
   if (!revocations) return fail(revocations.error());
-  Protection protection{{mode, found->credential, revocations->by_key()},
-                        std::make_shared<trust::Revocations>(std::move(*revocations)),
-                        std::move(found->path)};
-  if (!found->warning.empty()) {
-    protection.warnings.push_back(
-        {LogCode::warning("security.credential_readable"), std::move(found->warning)});
-  }
-  return protection;
+  return Protection{{mode, found->credential, revocations->by_key()},
+                    std::make_shared<trust::Revocations>(std::move(*revocations)),
+                    std::move(found->path)};
 }
 
 Result<Mode> mode_of(const NodeOptions& options, const transport::Endpoint& listen) {

@@ -16,6 +16,7 @@
 #include "tools/cli/safe_output.h"
 #include "tools/cli/table.h"
 #include "tools/cli/ending_signals.h"
+#include "transport/system/process_list.h"
 #include "transport/system/programs.h"
 #include "transport/system/standard_streams.h"
 
@@ -94,6 +95,14 @@ std::string unknown_command(const std::vector<Command>& commands, const std::str
   return "unknown command " + shown(name) + did_you_mean(name, names);
 }
 
+// The arguments of these commands are passwords, codes or the contents of jobs and events.
+void hide_secret_arguments(std::string_view path, std::string_view name) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 7> kCommands{
+      {{"", "pair"}, {"", "pub"}, {"", "request"}, {"job", "add"}, {"register", "add"}, {"schedule", "set"}, {"settings", "set"}}};
+  if (is_collecting_help() || std::ranges::count(kCommands, std::pair(path, name)) == 0) return;
+  transport::hide_arguments_in_process_list(std::array{std::string(path), std::string(name)});
+}
+
 }  // namespace
 
 int usage_error(std::string_view command, std::string_view message) {
@@ -128,6 +137,7 @@ void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
 
 int run_main(const Arguments& arguments, int (*program)(const Arguments&)) {
   transport::fill_standard_streams();
+  transport::hide_urls_in_process_list();
   let_signals_end_process();
   filter_standard_streams();
   const int code = program(arguments);
@@ -187,7 +197,9 @@ int dispatch(std::string_view path, std::string_view summary, const std::vector<
     return kDone;
   }
   const auto* found = find_command(commands, name);
-  return found != nullptr ? found->run(rest) : usage_error(path, unknown_command(commands, name));
+  if (found == nullptr) return usage_error(path, unknown_command(commands, name));
+  hide_secret_arguments(path, found->name);
+  return found->run(rest);
 }
 
 }  // namespace headrace::cli

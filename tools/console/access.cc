@@ -41,7 +41,7 @@ std::string random_token() {
   return ::sodium_bin2hex(hex.data(), hex.size(), bytes.data(), bytes.size());
 }
 
-Result<std::string> token_from_file(const std::filesystem::path& path, std::string& warning) {
+Result<std::string> token_from_file(const std::filesystem::path& path) {
   if (!runtime::is_visible(path)) {
     const auto created = runtime::create_private_file(path, random_token() + '\n');
     if (!created && created.error().code != Code::kInUse) return fail(created.error());
@@ -50,12 +50,7 @@ Result<std::string> token_from_file(const std::filesystem::path& path, std::stri
   if (!file) return fail(file.error());
   auto token = file->read(limits::kSecretFileBytes).map(runtime::ascii_of);
   if (!token) return token;
-  // systemd protects a service's secrets by other means than their mode.
-  if (path.parent_path() != runtime::service_secrets_folder()) {
-    auto access = file->check_mounted_secret();
-    if (!access) return access;
-    warning = std::move(*access);
-  }
+  if (const auto hidden = file->check_secret(); !hidden) return fail(hidden.error());
   token->erase(token->find_last_not_of(" \n") + 1);
   token->erase(0, token->find_first_not_of(" \n"));
   const auto fits_a_link = [](unsigned char byte) {

@@ -16,8 +16,7 @@ std::string random_token();
 // The token in the value of an Authorization header. Empty for another scheme.
 std::string_view bearer_token(std::string_view header);
 // Reads the token in the file, or creates the file with a random token. kInvalid, kForbidden.
-// Sets `warning` if other users have a tolerable access to the file.
-Result<std::string> token_from_file(const std::filesystem::path& path, std::string& warning);
+Result<std::string> token_from_file(const std::filesystem::path& path);
 
 // Returns the host of HOST or HOST:PORT in lower case, or an empty string if `text` is malformed.
 std::string host_name_in(std::string_view text);

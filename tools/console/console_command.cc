@@ -22,9 +22,7 @@ Result<std::string> read_token(const Options& options, const char* option, std::
   const auto context = std::string("option --") + option + ": ";
   if (options.text(option).empty())
     return fail(Code::kInvalid, context + "the path is empty; give a file");
-  std::string warning;
-  auto token = console::token_from_file(runtime::expand_path(options.text(option)), warning);
-  if (!warning.empty()) std::cerr << "headrace: warning: " << context << warning << '\n';
+  auto token = console::token_from_file(runtime::expand_path(options.text(option)));
   if (!token) token.error().message.insert(0, context);
   return token;
 }

@@ -11,6 +11,7 @@ __all__ = [
     "_Service",
     "_StoreList",
     "_check_may_consume",
+    "_hide_urls_in_process_list",
     "_complete_address",
     "_dropped_lines",
     "_kill_child",
@@ -51,6 +52,9 @@ def _recommend_leaf(node: Node, /) -> str | None:
 
 def _check_may_consume(node: Node, topic: str, /) -> None:
     """Raises `Forbidden` if the node's credential does not cover the topic."""
+
+def _hide_urls_in_process_list() -> None:
+    """Overwrites the URLs in the arguments that `ps` shows. `sys.argv` keeps them."""
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

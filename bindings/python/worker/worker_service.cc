@@ -12,6 +12,7 @@
 #include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
+#include "transport/system/process_list.h"
 
 namespace headrace::python {
 
@@ -86,6 +87,7 @@ namespace headrace::python {
 
 void bind_worker_service(py::module_& module) {
   module.def("_check_may_consume", check_may_consume);
+  module.def("_hide_urls_in_process_list", transport::hide_urls_in_process_list);
   py::class_<WorkerService>(module, "_Service")
       .def(py::init<>())
       .def("listen", &WorkerService::listen)

@@ -112,7 +112,7 @@ TEST_CASE_METHOD(Machine, "an unusable credential never makes a node or a client
   fs::permissions(default_file, fs::perms::others_read, fs::perm_options::add);
   CHECK_FALSE(protect_node({}, {"*", 0}));
   CHECK_FALSE(protect_client({}));
-  CHECK(on_network({.credential = default_file}) == "secure paired security.credential_readable");
+  CHECK_THAT(on_network({.credential = default_file}), Contains("chmod 600"));
 }
 
 TEST_CASE_METHOD(Machine, "a node needs a credential of the role node that is not revoked") {

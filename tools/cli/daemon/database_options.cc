@@ -36,15 +36,4 @@ Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile&
   return relays;
 }
 
-void warn_of_typed_passwords(const std::vector<std::string>& typed, const Log& note) {
-  for (const auto& url : typed) {
-    const auto source = database::to_source(url);
-    if (!source || !source->url_has_password) continue;
-    note(LogCode::warning("security.password_in_arguments"),
-         "the --database URL for " + source->shown +
-             " holds a password, which every user of this machine can see with `ps`; remove the "
-             "password from the URL, and pass --database-password-file FILE");
-  }
-}
-
 }  // namespace headrace::cli

@@ -89,7 +89,6 @@ Result<CheckFindings> examine_plan(const NodePlan& plan) {
   if (!warnings) return fail(warnings.error());
   CheckFindings findings{std::move(*warnings)};
   for (const auto& warning : plan.warnings) findings.warnings.push_back(warning);
-  for (const auto& warning : plan.exposed_secrets) findings.warnings.push_back(warning);
   for (const auto& note : plan.doubtful_options) findings.warnings.push_back(note.text);
   if (const auto usable = check_data_directory(plan.data); !usable) return fail(usable.error());
   const int error = errno_of_binding(plan.listen);

@@ -106,10 +106,8 @@ Error with_line_of_key(Error error, const daemon::NodeFile& file) {
   return error;
 }
 
-std::vector<std::string> exposed_secrets_of(const Options& options, const daemon::NodeFile& file) {
+Result<void> check_file_is_hidden(const daemon::NodeFile& file, const std::filesystem::path& path) {
   std::vector<daemon::KeyValue> settings;
-  if (options.has("database-password-file"))
-    settings.push_back({"database-password-file", options.text("database-password-file")});
   for (const auto& option : file.options) {
     for (const auto& value : option.values) settings.push_back({option.name, value});
   }
@@ -117,25 +115,23 @@ std::vector<std::string> exposed_secrets_of(const Options& options, const daemon
     for (const auto& table : *tables)
       settings.insert(settings.end(), table.settings.begin(), table.settings.end());
   }
-  return daemon::find_exposed_secrets(settings,
-                                      options.has("config") ? options.text("config") : "");
+  return daemon::check_passwords_are_hidden(settings, path);
 }
 
 }  // namespace
 
 Result<NodePlan> read_plan(Options& options) {
-  auto typed_databases = options.all("database");  // before the file adds its own
   const auto file = read_config(options);
   if (!file) return fail(file.error());
   auto plan = plan_of(options, *file);
   if (!plan) return fail(with_line_of_key(plan.error(), *file));
-  plan->typed_databases = std::move(typed_databases);
-  plan->exposed_secrets = exposed_secrets_of(options, *file);
   if (!options.has("config")) return plan;
   // Symbolic links are not resolved, because a link may be pointed at each new version of the file.
   std::error_code unknown;
   plan->config = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
   if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
+  if (const auto hidden = check_file_is_hidden(*file, plan->config); !hidden)
+    return fail(hidden.error());
   return plan;
 }
 

@@ -20,16 +20,14 @@ struct NodePlan {
   std::filesystem::path config{};  // The absolute path of the file. Empty if there is none.
   daemon::NodeFile file{};
   NodeOptions node{};
-  transport::Endpoint listen{};         // With the address of a named interface.
-  daemon::DaemonOptions daemon{};       // Its log discards all messages.
-  std::vector<std::string> warnings{};  // What the node logs about its security when it starts.
-  std::vector<std::string> exposed_secrets{};  // Warnings of files that other users can read.
-  std::vector<Note> doubtful_options{};        // Warnings of options that are probably mistakes.
-  std::filesystem::path data{};                // The data directory, with `~` expanded.
+  transport::Endpoint listen{};          // With the address of a named interface.
+  daemon::DaemonOptions daemon{};        // Its log discards all messages.
+  std::vector<std::string> warnings{};   // What the node logs about its security when it starts.
+  std::vector<Note> doubtful_options{};  // Warnings of options that are probably mistakes.
+  std::filesystem::path data{};          // The data directory, with `~` expanded.
   Millis drain{};
-  daemon::Relays relays{};                     // Not started.
-  std::vector<std::string> typed_databases{};  // The URLs of the command line, without the file's.
-  bool any_port = false;  // Neither the command line nor the file names a port.
+  daemon::Relays relays{};  // Not started.
+  bool any_port = false;    // Neither the command line nor the file names a port.
   std::optional<transport::Endpoint> http{};
   LogSink log{};
 };

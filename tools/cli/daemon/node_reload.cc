@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/file_changes.h"
 #include "nodes/daemon/secrets.h"
 #include "tools/cli/daemon/node_declarations.h"
@@ -80,7 +79,6 @@ Result<Reloader::Changes> Reloader::try_reload(bool preview) {
   if (!inactive) return fail(inactive.error());
   auto queues = changed_queues(parts_.node, file, options.has("set"));
   if (!queues) return fail(queues.error());
-  if (!preview) daemon::log_exposed_secrets(plan->exposed_secrets, log_);
 
   Changes all;
   // Applies one part of the file, and reports either its changes or its failure.

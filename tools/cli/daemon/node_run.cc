@@ -11,13 +11,11 @@
 
 #include "core/base/words.h"
 #include "nodes/daemon/daemon.h"
-#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/host_service.h"
 #include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/runtime/setup.h"
 #include "tools/cli/daemon/daemon_signals.h"
-#include "tools/cli/daemon/database_options.h"
 #include "tools/cli/daemon/last_start.h"
 #include "tools/cli/daemon/node_declarations.h"
 #include "tools/cli/daemon/node_leaving.h"
@@ -147,8 +145,6 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     if (!plan.relays.stop(timers::kDrain)) std::_Exit(ended(options, started.error()));
     return ended(options, started.error());
   }
-  warn_of_typed_passwords(plan.typed_databases, log);
-  daemon::log_exposed_secrets(plan.exposed_secrets, log);
   monitor.set_running(*node);
   record_last_start(plan, *node);
   host.start(*node, plan.drain);

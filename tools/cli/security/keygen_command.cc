@@ -18,7 +18,6 @@ Result<trust::Credential> issue_credential(const Options& options, trust::Certif
   const auto replaced =
       replaces ? runtime::find_credential(path.native()) : runtime::FoundCredential{};
   if (!replaced) return fail(replaced.error());
-  if (!replaced->warning.empty()) print_warning(replaced->warning);
   const auto signer = open_or_create_signer(options, certificate);
   if (!signer) return fail(signer.error());
   auto folder = AuthorityFolder::open(authority_folder_of(options));

@@ -40,7 +40,6 @@ Result<void> add_own_key(std::vector<ListedKey>& keys) {
   const auto found = runtime::find_credential("");
   if (!found) return fail(found.error());
   if (!found->credential) return {};
-  if (!found->warning.empty()) std::cerr << "warning: " << found->warning << '\n';
   const auto& own = *found->credential;
   const auto listed = std::find_if(keys.begin(), keys.end(), [&](const ListedKey& key) {
     return key.certificate.key == own.certificate.key;

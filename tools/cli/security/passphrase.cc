@@ -80,7 +80,6 @@ Result<std::string> passphrase_in_file(const std::string& file) {
     if (!pipe) return fail(pipe.error());
     return pipe->read(limits::kSecretFileBytes).and_then(database::secret_in);
   }
-  if (const auto warning = database::exposure_of_secret_file(file)) print_warning(*warning);
   return database::read_secret_file(file);
 }
 

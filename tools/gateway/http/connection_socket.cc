@@ -1,5 +1,6 @@
 #include "tools/gateway/http/connection_socket.h"
 
+#include <fcntl.h>
 #include <openssl/err.h>
 #include <sys/socket.h>
 
@@ -7,6 +8,7 @@
 #include <system_error>
 
 #include "core/base/utf8.h"
+#include "nodes/trust/private_file.h"
 
 namespace headrace::gateway {
 namespace {
@@ -52,6 +54,10 @@ Result<TlsContext> load_tls_context(const std::string& certificate_file,
   const auto certificate = "the TLS certificate " + printable(certificate_file);
   if (SSL_CTX_use_certificate_chain_file(context, certificate_file.c_str()) != 1)
     return tls_failure(certificate, "give a PEM file with the certificate and then its chain");
+  if (const auto key = runtime::PrivateFile::open(key_file, O_RDONLY | O_NONBLOCK)) {
+    if (const auto hidden = key->check_hidden(); !hidden)
+      return fail(Code::kInvalid, "cannot use the TLS key: " + hidden.error().message);
+  }
   bool is_encrypted = false;
   SSL_CTX_set_default_passwd_cb_userdata(context, &is_encrypted);
   const int loaded = SSL_CTX_use_PrivateKey_file(context, key_file.c_str(), SSL_FILETYPE_PEM);

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 from urllib.parse import quote, urlencode
 
-from .. import _headrace, _log
+from .. import _headrace
 from .._headrace import Invalid
 
 _native: Any = _headrace
@@ -106,8 +106,6 @@ def _from_url(url: str, password_file: bytes | None = None) -> Callable[[], Any]
     if settings.pop("password", None):
         raise Invalid(f"password_file: {_native._PASSWORD_TWICE}")
     _native._read_secret_file(password_file)  # An unusable file raises Invalid at once.
-    if warning := _native._exposure_of_secret_file(password_file):
-        _log.warning("relay.password_readable", "%s", warning)
     path = os.path.abspath(os.path.expanduser(password_file))  # The program may call chdir().
     return lambda: driver.connect(**settings, password=_native._read_secret_file(path))
 

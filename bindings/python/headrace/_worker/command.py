@@ -20,6 +20,7 @@ from .._headrace import (
     Timeout,
     Unreachable,
     _check_may_consume,
+    _hide_urls_in_process_list,
     _write_or_drop,
 )
 from .._tasks.app import App
@@ -60,6 +61,7 @@ def run(
     read_options: Callable[[], Options], prepare: Callable[[Node], None], json_errors: bool = False
 ) -> int:
     """Runs a worker like `main()`. Calls `prepare` with the parent's node before any job runs."""
+    _hide_urls_in_process_list()
     code = 1  # Python exits with this code after an unexpected exception.
     try:
         code = _start(read_options, prepare, json_errors)

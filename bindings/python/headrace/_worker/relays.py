@@ -7,7 +7,6 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from urllib.parse import parse_qs, urlsplit
 
 from .. import _log
 from .._headrace import Node
@@ -34,22 +33,11 @@ def relaying(options: Options, table: str, node: Node) -> Iterator[None]:
         for url in options.database:
             if is_postgresql(url):
                 relay(url, password_file=options.database_password_file)
-                _warn_of_password(url)
             elif os.path.exists(sqlite_file(url)):
                 relay(url)
             else:
                 waits.enter_context(_relay_once_created(url, relay))
         yield
-
-
-def _warn_of_password(url: str) -> None:
-    parts = urlsplit(url)
-    if parts.password or "password" in parse_qs(parts.query):
-        _log.warning(
-            "worker.password_in_arguments",
-            "a --database URL holds a password, which every user of this machine can see with "
-            "`ps`; remove the password from the URL, and pass --database-password-file FILE",
-        )
 
 
 @contextmanager
