@@ -106,6 +106,7 @@ struct ExtendedState {
   bool awaits_root = false;  // The job must not start until its root's home has accepted the root.
   // Its deadline has stopped this plain job or root. Release 0.5 has stored only `stop_cause`.
   bool missed_deadline = false;
+  bool was_told_to_end = false;  // A caller has stopped the job after its deadline had done so.
   std::optional<WallTime> unreached_start{};  // `due` of a workflow's job that finished earlier.
 
   bool asks() const { return fenced || alone; }
@@ -134,7 +135,7 @@ struct ExtendedState {
     call::later_priority(f, priority);
     f.later(id_from_tenant, false).later(stop_cause, FactKind::kNone).later(awaits_root, false);
     f.later_if(unreached_start.has_value(), [&] { f.time(unreached_start); });
-    f.later(missed_deadline, false);
+    f.later(missed_deadline, false).later(was_told_to_end, false);
   }
 };
 

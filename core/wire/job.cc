@@ -89,8 +89,8 @@ bool decode(Reader& in, JobItem& item) {
 
 void encode(Bytes& bytes, const JobDone& done) {
   Writer out(bytes);
-  const bool flagged = done.cannot_run || done.may_pause;
-  out.array(flagged ? 15 : 13).u64(number(Kind::kJobDone));
+  const bool flagged = done.cannot_run || done.may_pause || done.in_time;
+  out.array(done.in_time ? 16 : flagged ? 15 : 13).u64(number(Kind::kJobDone));
   out.u64(done.token.life).u64(done.token.number).u64(done.job_number);
   out.u64(done.end).bin(done.result).bin(done.error);
   if (done.retry_after) {
@@ -100,6 +100,7 @@ void encode(Bytes& bytes, const JobDone& done) {
   }
   out.bin(done.traceback).u64(done.blob).i64(done.took.count()).bin(done.notes).u64(done.outputs);
   if (flagged) out.boolean(done.cannot_run).boolean(done.may_pause);
+  if (done.in_time) out.boolean(true);
 }
 
 bool decode(Reader& in, JobDone& done) {
@@ -118,6 +119,7 @@ bool decode(Reader& in, JobDone& done) {
   if (in.at_end()) return in.ok();
   done.cannot_run = in.boolean();
   done.may_pause = in.boolean();
+  done.in_time = !in.at_end() && in.boolean();
   return in.ok();
 }
 

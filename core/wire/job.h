@@ -70,6 +70,8 @@ struct JobDone {
   // These two are sent only if one of them is set.
   bool cannot_run = false;  // `end` counts only if no other consumer is left to try the job
   bool may_pause = false;   // the consumer agrees to be paused if it keeps failing
+  // The job has a deadline, and its handler has succeeded before it. Sent only if set.
+  bool in_time = false;
 };
 void encode(Bytes& out, const JobDone& done);
 bool decode(Reader& in, JobDone& done);

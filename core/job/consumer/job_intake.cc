@@ -286,6 +286,10 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   done.took = std::chrono::floor<Micros>(took);
   done.notes = notes;
   done.outputs = end.outputs.size();
+  if (const Millis within = running.job->terms->stop_within; within != Millis{}) {
+    done.in_time = end.kind == JobEnd::Kind::kOk && running.reason < StopReason::kStopped &&
+                   turn.mono < running.job->arrived + within;
+  }
   if (end.kind != JobEnd::Kind::kOk && end.kind != JobEnd::Kind::kHandBack) {
     done.cannot_run = end.try_elsewhere;
     done.may_pause = consumers_.at(running.consumer).config.may_pause;

@@ -167,6 +167,7 @@ Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how,
     return true;
   }
   if (how == How::kDropWaiting) return drop_unless_begun(turn, active_.at(job->number));
+  if (job->extended->stop_cause == FactKind::kDeadline) job->extended.edit().was_told_to_end = true;
   return stop_run(turn, active_.at(job->number), state, kill_at).map([] { return true; });
 }
 

@@ -7,6 +7,19 @@
 #include "headrace/limits/jobs.h"
 
 namespace headrace::job {
+namespace {
+
+bool has_returned_root(const std::vector<NewJob>& jobs) {
+  return std::ranges::any_of(jobs, [](const NewJob& one) { return one.step->returned; });
+}
+
+bool returns_workflow(const wire::JobDone& done) {
+  const auto outputs =
+      read_items(done.result.substr(done.result.size() - done.outputs), limits::kOutputJobs);
+  return outputs && has_returned_root(outputs->jobs);
+}
+
+}  // namespace
 
 std::string outputs_error(const Error& why) {
   return fit_text("a job or event that its handler added was refused: " + why.message,
@@ -23,8 +36,10 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
     return requeuer_.hand_back(turn, job, done.retry_after);
   }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
-  finisher_.mark_if_stopped(turn, *job);
   const LaneSet& topic = queues_.lane(job->lane).lane_set;
+  if (done.in_time && succeed_after_deadline(turn, job, done, inquiry))
+    return topic.progress.on_success();
+  finisher_.mark_if_stopped(turn, *job);
   const auto took = turn.wall - job->started.value_or(turn.wall);
   if (job->extended) {
     ExtendedState& extended = job->extended.edit();
@@ -52,6 +67,24 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   retry(turn, job, done.retry_after);
 }
 
+// The handler has succeeded in time, but its outcome is late, for example after a restart of this
+// owner. Returns false if the deadline has not passed, or if the job must be stopped all the same.
+bool JobOutcomes::succeed_after_deadline(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                                         const InquiryPtr& inquiry) {
+  FactTable& facts = storage_.workflows().facts();
+  const ExtendedState& state = *job->extended;
+  const bool has_other_stop =
+      (state.ends_as && (state.stop_cause != FactKind::kDeadline || state.was_told_to_end)) ||
+      !facts.covering(*job).empty();
+  if (static_cast<JobEnd::Kind>(done.end) != JobEnd::Kind::kOk || has_other_stop ||
+      facts.cause_of_stop(turn, *job) != FactKind::kDeadline || returns_workflow(done))
+    return false;
+  ExtendedState& extended = job->extended.edit();
+  extended.ends_as.reset();
+  extended.stop_cause = FactKind::kNone;
+  return succeed(turn, job, done, inquiry).has_value();
+}
+
 // The job succeeds only together with the jobs and events that its handler has added. If the
 // handler has returned a workflow, the job waits for that workflow instead.
 Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done,
@@ -68,7 +101,7 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
     add.inquiry = inquiry;
     if (!outputs->events.empty())
       add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events, credential.holder); };
-    if (std::ranges::any_of(add.jobs, [](const NewJob& one) { return one.step->returned; })) {
+    if (has_returned_root(add.jobs)) {
       const auto link = link_to(turn, *job);
       if (!link) return fail(link.error());
       add.returned_to = *link;

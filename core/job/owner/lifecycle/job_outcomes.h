@@ -49,6 +49,8 @@ class JobOutcomes final {
   std::uint64_t rerouted() const { return rerouted_; }
 
  private:
+  bool succeed_after_deadline(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                              const InquiryPtr& inquiry);
   Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done,
                        const InquiryPtr& inquiry);
   Result<WorkflowLink> link_to(Turn& turn, const Job& job);
