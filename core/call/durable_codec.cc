@@ -26,7 +26,6 @@ template <>
 struct Row<Stored> {
   static void fields(auto& f, Stored& of) {
     f.id(of.id).number(of.level, 2).number(of.destinations).flag(of.routed).flag(of.repeated);
-    f.later(of.differs, false);
   }
 };
 

@@ -1,5 +1,6 @@
 #include "core/outbox/recent_ids.h"
 
+#include "core/call/job/task_params.h"
 #include "core/store/keys.h"
 #include "headrace/limits/durable.h"
 
@@ -13,9 +14,19 @@ constexpr Micros kRunsKept = kIdsKept + kRunGrows;
 // for example at another host of a replica set. Generated IDs never recur, so keeping them is safe.
 constexpr Micros kRunsKeptAfterStart = std::chrono::minutes{1};
 
-// Headers and options are left out: a repeated call may well carry a new trace id.
+std::uint32_t fingerprint_of(const EventRow& event, BytesView params) {
+  return std::max(record::checksum({event.topic, params, event.payload}), 1U);
+}
+
+// Headers, options and the order of maps are left out: a repeat may well carry a new trace id.
 std::uint32_t fingerprint_of(const EventRow& event) {
-  return std::max(record::checksum({event.topic, event.params, event.payload}), 1U);
+  return fingerprint_of(event, without_metadata(event.params));
+}
+
+// Release 0.6 has stored fingerprints that include the order of maps.
+RecentIds::Known compare(const EventRow& event, std::uint32_t known) {
+  const bool same = known == fingerprint_of(event) || known == fingerprint_of(event, event.params);
+  return same ? RecentIds::Known::kSameEvent : RecentIds::Known::kOtherEvent;
 }
 
 }  // namespace
@@ -76,10 +87,18 @@ bool RecentIds::has(Micros now, const EventId& id) const {
   return run != runs_.end() && now - run->second.age->first <= kRunsKept;
 }
 
+RecentIds::Known RecentIds::find(Micros now, const EventRow& event, Pending& pending) const {
+  if (const Named* named = find_named(now, {event.id.high(), event.id.low()}))
+    return compare(event, named->fingerprint);
+  if (has(now, event.id)) return Known::kSameEvent;
+  if (!event.has(EventRow::kNamed)) return Known::kNo;
+  const auto [first, is_new] = pending.emplace(event.id, event);
+  return is_new ? Known::kNo : compare(event, fingerprint_of(first->second));
+}
+
 RecentIds::Known RecentIds::add(Micros now, const EventRow& event) {
   const Halves id(event.id.high(), event.id.low());
-  if (const Named* named = find_named(now, id))
-    return named->fingerprint == fingerprint_of(event) ? Known::kSameEvent : Known::kOtherEvent;
+  if (const Named* named = find_named(now, id)) return compare(event, named->fingerprint);
   if (const auto run = find_run(id); run != runs_.end()) {
     if (now - run->second.age->first <= kRunsKept) return Known::kSameEvent;
     erase(run);

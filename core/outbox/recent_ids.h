@@ -25,6 +25,10 @@ class RecentIds final {
 
   Result<void> open(Micros now, const Snapshot& store);
   bool has(Micros now, const EventId& id) const;
+  // The events with a chosen ID that come earlier in one commit, and are not added yet.
+  using Pending = std::map<EventId, EventRow>;
+  // Returns what add() will return after the `pending` events, which a new event joins.
+  Known find(Micros now, const EventRow& event, Pending& pending) const;
   // Remembers the event's id, unless the id is known already.
   Known add(Micros now, const EventRow& event);
   bool changed() const { return !changed_.empty(); }

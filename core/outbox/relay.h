@@ -164,7 +164,6 @@ class Relay final : private Marks::Taker {
   // relay_publish.cc
   Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job,
                      std::string_view holder);
-  void warn_of_used_id(Turn& turn, const EventRow& event);
   void tell_stored(Turn& turn);
 
   // relay_operations.cc
@@ -192,7 +191,7 @@ class Relay final : private Marks::Taker {
   bool running_ = true;
   std::vector<Pass> passes_;
   std::vector<std::string> spent_;
-  MonoTime tell_skips_at_{}, warn_of_ids_at_{};
+  MonoTime tell_skips_at_{};
   MonoTime tell_drops_at_{};
 
   std::uint64_t seq_ = 0;

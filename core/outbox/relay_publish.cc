@@ -5,20 +5,36 @@
 #include "headrace/limits/messages.h"
 
 namespace headrace::outbox {
+namespace {
+
+// The message does not name the other event's topic, which the caller may not be allowed to see.
+Error used_id(const EventRow& event) {
+  return {Code::kInvalid, "the event at " + shown(event.topic) + " was not stored: its id " +
+                              event.id.hex() +
+                              " belongs to an event with another topic, other parameters or "
+                              "another payload; give each event its own id or idempotency key"};
+}
+
+}  // namespace
 
 Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bool of_job,
                           std::string_view holder) {
   std::size_t bytes = 0;
   RetainedRows::Changes retains;
+  RecentIds::Pending named;
   for (const auto row : rows) {
-    if (!of_job && ids_.has(lines_.time(now.mono), EventRow::id_of(row))) continue;
+    auto event = *EventRow::read(row);
+    if (!of_job) {
+      const auto known = ids_.find(lines_.time(now.mono), event, named);
+      if (known == RecentIds::Known::kOtherEvent) return fail(used_id(event));
+      if (known == RecentIds::Known::kSameEvent) continue;
+    }
     if (!conditions_.room && !of_job) {
       return fail(
           Code::kFull,
           "the disk of node " + config_.name +
               " is full: free some space and publish again; nothing that was stored is lost");
     }
-    auto event = *EventRow::read(row);
     event.node = config_.self;
     event.time = now.wall;
     const auto found = registrations_.route(event).to.size();
@@ -54,8 +70,7 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
     using Known = RecentIds::Known;
     const auto known = of_job ? Known::kNo : ids_.add(lines_.time(turn.mono), event);
     stored.push_back({event.id, Level::kDisk, static_cast<std::uint32_t>(route.to.size()),
-                      conditions_.routes(), known != Known::kNo, known == Known::kOtherEvent});
-    if (stored.back().differs) warn_of_used_id(turn, event);
+                      conditions_.routes(), known != Known::kNo});
     if (stored.back().repeated) continue;
     EventRow::set(row_, EventRow::kNamed, false);
     ++seq_;
@@ -71,17 +86,6 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
   }
   if (row_.capacity() > limits::kChunkBytes) Bytes().swap(row_);
   return stored;
-}
-
-void Relay::warn_of_used_id(Turn& turn, const EventRow& event) {
-  if (turn.mono < warn_of_ids_at_) return;
-  warn_of_ids_at_ = turn.mono + std::chrono::minutes{1};
-  turn.note(
-      LogCode::warning("durable.id_reused"),
-      "a durable event at " + shown(event.topic) + " was not stored, because its id " +
-          event.id.hex() +
-          " belongs to a different event of the last ten minutes. Give each event an id of its "
-          "own. This warning appears at most once a minute");
 }
 
 void Relay::tell_stored(Turn& turn) {

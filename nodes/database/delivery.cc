@@ -150,13 +150,6 @@ void Delivery::judge(std::span<const Row> rows, const Committed& committed, RowO
       verdicts.dead.push_back({row.key, printable(row.item.error().message)});
     } else if (const auto* event = event_of(row)) {
       const Stored& stored = committed.events.at(events++);
-      if (stored.differs) {
-        verdicts.dead.push_back(
-            {row.key, "the id " + stored.id.hex() +
-                          " belongs to an event with another topic, other parameters or another "
-                          "payload: give each event an id of its own"});
-        continue;
-      }
       if (stored.repeated) {
         count(repeated_, *event);
       } else if (stored.routed && stored.destinations == 0 && !event->retain) {

@@ -41,8 +41,7 @@ struct Stored {
   bool routed = true;
   // True if the ID was already known, so nothing was stored. `destinations` is the current count.
   bool repeated = false;
-  // True if `repeated` is set and the earlier event had a different topic, parameters or payload.
-  // Only events whose IDs the caller chose are compared.
+  // Always false. A different topic, parameters or payload under a chosen ID fail with kInvalid.
   bool differs = false;
 };
 

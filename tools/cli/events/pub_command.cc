@@ -32,10 +32,6 @@ int pub_durable(const Options& options, DurableEvent event) {
   const auto stored = reach(options).and_then([&](Client client) { return client.publish_durable(event); });
   if (!stored) return ended(options, stored.error());
   warn_of_no_destination(event, *stored);
-  if (stored->differs) {
-    std::cerr << "headrace: warning: the event was not stored, because its id belongs to a different "
-                 "event of the last ten minutes. Give each event an id of its own.\n";
-  }
   if (options.json()) {
     std::cout << line(cli::to_json(to_value(*stored))) << '\n';
   } else {
