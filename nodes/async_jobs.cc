@@ -6,7 +6,6 @@
 #include "nodes/control/failing_jobs.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/try_calls.h"
-#include "nodes/control/workflow_warnings.h"
 #include "nodes/handlers/deferred_wait.h"
 #include "nodes/handlers/slots.h"
 #include "nodes/threads/clock.h"
@@ -51,7 +50,6 @@ Result<void> Jobs::try_add_many(std::vector<JobSpec> specs, Completion<std::vect
 
 Result<void> Jobs::try_add_workflow(Workflow workflow, Completion<JobHandle> done, Millis timeout) {
   return begin_at(lock_target(), done, [&](const auto& target) {
-    control::warn_of_workflow(*target, workflow);
     return control::try_add_workflow(target, std::move(workflow), target->deadline_for(timeout),
                                      std::move(done));
   });

@@ -28,7 +28,14 @@ enum Has : unsigned {
   kExtended = 256,
   kWait = 512,
   kLinked = 1024,
+  kFingerprint = 2048,
 };
+
+// Such a standing needs no more of its ExtendedState, and a busy store has very many of them.
+bool has_only_fingerprint(const Standing& job) {
+  return job.purged && job.extended && !job.extended->moved && !job.extended->id_from_tenant &&
+         job.extended->travel.went_to.is_zero();
+}
 
 unsigned parts_of(const Standing& job) {
   const auto bit = [](bool set, Has has) { return set ? has : 0U; };
@@ -38,8 +45,9 @@ unsigned parts_of(const Standing& job) {
          bit(job.dispatch.has_value(), kDispatch) | bit(past, kPast) |
          bit(job.consumer.has_value(), kConsumer) | bit(is_terminal(job.state), kEnd) |
          bit(job.erred, kErrors) | bit(job.purged, kIdOnly) |
-         bit(static_cast<bool>(job.extended), kExtended) | bit(static_cast<bool>(job.wait), kWait) |
-         bit(job.linked, kLinked);
+         bit(static_cast<bool>(job.extended),
+             has_only_fingerprint(job) ? kFingerprint : kExtended) |
+         bit(static_cast<bool>(job.wait), kWait) | bit(job.linked, kLinked);
 }
 
 }  // namespace
@@ -103,8 +111,9 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
     out.u64(static_cast<std::uint64_t>(job.state)).time(job.finished.value_or(WallTime{}));
     out.u64(job.payload_bytes).u64(job.result_bytes).bin(tail);
   }
+  if ((has & kFingerprint) != 0) out.u64(job.extended->travel.fingerprint);
   // Put only reads the fields, and a copy would cost more than the encoding.
-  if (job.extended) call::Put::whole(bytes, const_cast<ExtendedState&>(*job.extended));
+  if ((has & kExtended) != 0) call::Put::whole(bytes, const_cast<ExtendedState&>(*job.extended));
 }
 
 Dispatch decode_dispatch(wire::Reader& in) {
@@ -148,6 +157,7 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
     tail = in.bin(kResultInStanding);
     if (!is_terminal(job.state) || job.waits()) in.fail();
   }
+  if ((has & kFingerprint) != 0) job.extended.edit().travel.fingerprint = in.u32();
   if ((has & kExtended) != 0) call::Get::whole(in, job.extended.edit());
   return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
 }

@@ -5,9 +5,10 @@
 namespace headrace::job {
 
 // 32-bit FNV-1a.
-std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes) {
+std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes,
+                          BytesView content_digest) {
   std::uint32_t hash = 2'166'136'261;
-  const auto size = std::to_string(payload_bytes);
+  const auto size = std::to_string(payload_bytes).append(content_digest);
   const Bytes bare = without_metadata(params);
   for (const std::string_view part : {topic, std::string_view(bare), std::string_view(size)}) {
     for (const char byte : part) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 16'777'619U;
@@ -17,8 +18,25 @@ std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_
 }
 
 std::uint32_t fingerprint(const Job& job) {
-  return job.purged ? job.extended->travel.fingerprint
-                    : fingerprint(job.topic, job.params, job.payload_bytes);
+  return job.purged
+             ? job.extended->travel.fingerprint
+             : fingerprint(job.topic, job.params, job.payload_bytes, job.extras->content_digest);
+}
+
+bool has_fingerprint(const JobContent& content, std::uint32_t known) {
+  const auto with = [&](BytesView digest) {
+    return fingerprint(content.topic, content.params, content.payload_bytes, digest);
+  };
+  return known == with(content.content_digest) || known == with({});
+}
+
+bool have_same_content(const Job& a, const Job& b) {
+  if (a.purged && b.purged) return fingerprint(a) == fingerprint(b);
+  if (a.purged) return has_fingerprint(content_of(b), fingerprint(a));
+  if (b.purged) return has_fingerprint(content_of(a), fingerprint(b));
+  JobContent content = content_of(a);
+  content.request_digest = {};  // Both jobs were accepted, so other options make no second job.
+  return content.matches(content_of(b));
 }
 
 Job id_standing(const Job& finished) {
@@ -31,7 +49,8 @@ Job id_standing(const Job& finished) {
   kept.purged = true;
   if (finished.extended->moved) kept.extended.edit().moved = true;
   if (finished.extended->id_from_tenant) kept.extended.edit().id_from_tenant = true;
-  if (has_moved_away(finished) || finished.purged || finished.extended->id_from_tenant)
+  if (!finished.extended->moved || has_moved_away(finished) || finished.purged ||
+      finished.extended->id_from_tenant)
     kept.extended.edit().travel = {finished.extended->travel.went_to, fingerprint(finished)};
   return kept;
 }

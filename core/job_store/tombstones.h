@@ -10,15 +10,21 @@
 #include <set>
 #include <vector>
 
+#include "core/job_store/job_content.h"
 #include "core/job_store/segment.h"
 
 namespace headrace::job {
 
 // Covers what a repeated add must have in common with the first add. It is stored, so it must never
 // change.
-std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes);
+std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes,
+                          BytesView content_digest = {});
 // `job` has its contents, or is a tombstone already.
 std::uint32_t fingerprint(const Job& job);
+// Whether `known` is the fingerprint of an add of this content, which may have had no digest.
+bool has_fingerprint(const JobContent& content, std::uint32_t known);
+// Compares the contents, or the fingerprint if a job is `purged`.
+bool have_same_content(const Job& a, const Job& b);
 // For the name of a unique key or of a group. The hash is never 0.
 inline std::uint32_t hash_of_key(std::string_view name) { return fingerprint(name, {}, 0) | 1U; }
 

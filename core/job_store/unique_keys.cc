@@ -13,12 +13,20 @@ void write_row(Turn& turn, std::string_view name, const UniqueKeys::Holder& hold
   if (holder.level == Level::kMemory) return;
   Bytes body;
   wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
-  const bool names_predecessor = !holder.predecessor.is_zero() || holder.is_asked_for;
+  const bool has_flags = holder.is_asked_for || holder.outlasts_window;
+  const bool names_predecessor = !holder.predecessor.is_zero() || has_flags;
   if (!holder.queue.empty() || names_predecessor) wire::Writer(body).text(holder.queue);
   if (names_predecessor) wire::Writer(body).id(holder.predecessor);
-  if (holder.is_asked_for) wire::Writer(body).boolean(true);
+  if (has_flags) wire::Writer(body).boolean(holder.is_asked_for);
+  if (holder.outlasts_window) wire::Writer(body).boolean(true);
   record::put(turn.batch_with_room(Level::kOs, UniqueKeys::bytes_of(body)),
               keys::unique(holder.number), kRecordVersion, body);
+}
+
+UniqueKeys::Holder without_window(UniqueKeys::Holder holder) {
+  holder.until = StoreTime::max();
+  holder.outlasts_window = false;
+  return holder;
 }
 
 }  // namespace
@@ -35,6 +43,7 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
                         StoreTime{in.i64()},
                         std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes)),
                         in.at_end() ? JobId{} : in.id<JobId>(),
+                        !in.at_end() && in.boolean(),
                         !in.at_end() && in.boolean()};
                     if (in.ok() && journal_.is_whole(holder.number)) enter(name, holder);
                     return {};
@@ -59,13 +68,15 @@ UniqueKeys::Holder UniqueKeys::Entry::holder() const {
           until,
           std::string(rest.substr(0, queue_size)),
           predecessor.at_end() ? JobId{} : predecessor.id<JobId>(),
-          is_asked_for};
+          is_asked_for,
+          outlasts_window};
 }
 
 std::optional<UniqueKeys::Holder> UniqueKeys::find(const std::string& name, const Now& now) const {
   const Entry* key = by_name_.find(name);
-  if (key == nullptr || key->until <= journal_.time(now)) return {};
-  return key->holder();
+  if (key == nullptr) return {};
+  if (key->until > journal_.time(now)) return key->holder();
+  return key->outlasts_window ? std::optional(without_window(key->holder())) : std::nullopt;
 }
 
 bool UniqueKeys::is_held_without_window(std::string_view name, std::uint64_t job) const {
@@ -100,6 +111,7 @@ void UniqueKeys::enter(std::string_view name, const Holder& holder) {
   key->number = holder.number;
   key->until = holder.until;
   key->is_asked_for = holder.is_asked_for;
+  key->outlasts_window = holder.outlasts_window;
   if (key->is_asked_for) ++asked_for_;
   ++size_;
   bytes_ += bytes_of(name);
@@ -113,6 +125,10 @@ void UniqueKeys::enter(std::string_view name, const Holder& holder) {
 
 void UniqueKeys::erase(const Entry& key) {
   if (key.level != Level::kMemory) journal_.erase(keys::unique(key.number));
+  erase_from_memory(key);
+}
+
+void UniqueKeys::erase_from_memory(const Entry& key) {
   if (key.is_asked_for) --asked_for_;
   --size_;
   bytes_ -= bytes_of(key.name());
@@ -133,7 +149,7 @@ void UniqueKeys::hold(Turn& turn, const Job& job) {
   const JobId predecessor = before && passes_on(*before, job.params) ? before->id : JobId{};
   hold(turn, name,
        {job.id, job.number, job.level, until, extras.queue, predecessor,
-        before && before->is_asked_for});
+        before && before->is_asked_for, until != StoreTime::max()});
 }
 
 void UniqueKeys::hold(Turn& turn, std::string_view name, const Holder& holder) {
@@ -158,6 +174,13 @@ bool UniqueKeys::release(const Job& job) {
   return true;
 }
 
+void UniqueKeys::keep_for_window(Turn& turn, const Job& job) {
+  const Entry* key = by_name_.find(name_of(job.topic, job.extras->unique));
+  if (key == nullptr || key->number != job.number) return;
+  if (!key->has_window() || key->until <= journal_.time(turn)) return erase(*key);
+  if (std::exchange(key->outlasts_window, false)) write_row(turn, key->name(), key->holder());
+}
+
 void UniqueKeys::forget(const std::string& name, const JobId& holder) {
   if (const Entry* key = by_name_.find(name); key != nullptr && key->id == holder) erase(*key);
 }
@@ -165,8 +188,17 @@ void UniqueKeys::forget(const std::string& name, const JobId& holder) {
 void UniqueKeys::forget_old(const Now& now) {
   constexpr unsigned kAtOnce = 4096;
   for (unsigned i = 0; i < kAtOnce && with_window_ > 0; ++i) {
-    if (by_expiry_.first()->until > journal_.time(now)) break;
-    erase(*by_expiry_.first());
+    const Entry& key = *by_expiry_.first();
+    if (key.until > journal_.time(now)) break;
+    if (!key.outlasts_window) {
+      erase(key);
+      continue;
+    }
+    // The row stays as it is, and gives the same result after a restart.
+    const std::string name(key.name());
+    const Holder holder = without_window(key.holder());
+    erase_from_memory(key);
+    enter(name, holder);
   }
 }
 

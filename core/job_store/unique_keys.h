@@ -25,6 +25,8 @@ class UniqueKeys final {
     JobId predecessor{};                 // The job that has passed the key on, or zero.
     // The key has a window, but the job's earlier owner has kept no copy, and asks this owner.
     bool is_asked_for = false;
+    // The job is unfinished here. When the window ends, the key becomes a key without a window.
+    bool outlasts_window = false;
   };
 
   explicit UniqueKeys(Journal& journal) : journal_(journal) {}
@@ -54,6 +56,8 @@ class UniqueKeys final {
   std::size_t with_window() const { return with_window_; }
   // Call before the job's standing is written. Returns false if the job held no key.
   bool release(const Job& job);
+  // The job has finished or left, but holds its key for the rest of the window, if any is left.
+  void keep_for_window(Turn& turn, const Job& job);
   // Another owner has the key now. Does nothing if the key has a different holder.
   void forget(const std::string& name, const JobId& holder);
   void forget_old(const Now& now);
@@ -62,7 +66,8 @@ class UniqueKeys final {
   // A key and its Holder, in less memory.
   struct Entry : InlineText<Entry> {
     Level level = Level::kDisk;
-    mutable bool is_asked_for = false;  // No index depends on this flag.
+    // No index depends on these flags.
+    mutable bool is_asked_for = false, outlasts_window = false;
     std::uint16_t name_size = 0, queue_size = 0;
     JobId id{};
     std::uint64_t number = 0;
@@ -84,6 +89,7 @@ class UniqueKeys final {
 
   void enter(std::string_view name, const Holder& holder);
   void erase(const Entry& key);
+  void erase_from_memory(const Entry& key);
 
   Journal& journal_;
   SortedPointers<Entry::Ptr, ExpiryOf> by_expiry_;  // The keys without a window come last.

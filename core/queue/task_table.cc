@@ -1,6 +1,7 @@
 #include "core/queue/task_table.h"
 
 #include <algorithm>
+#include <array>
 
 #include "core/base/utf8.h"
 #include "core/queue/option_value.h"
@@ -20,8 +21,41 @@ std::vector<std::string> read_hook_topics(OptionValue& value) {
   return topics;
 }
 
-TaskOptions with_option(TaskOptions task, std::string_view name, OptionValue& value) {
-  if (name == "queue") {
+KeyTemplate read_template(const Value& given, OptionValue& value) {
+  const ParamSet map = given.as<ParamSet>().value_or(ParamSet{});
+  KeyTemplate read{map.get<std::string>("template").value_or("")};
+  if (read.text.empty()) value.refuse("give a map with the key template");
+  for (const Value& piece : map.get<Value::Array>("pieces").value_or(Value::Array{})) {
+    if (const auto* text = piece.get_if<std::string>()) {
+      read.pieces.push_back(*text);
+    } else {
+      value.refuse("give a list of strings as pieces");
+    }
+  }
+  return read;
+}
+
+// The words are in the order of the enumerators.
+template <typename Enum>
+Enum read_choice(OptionValue& value, std::string_view first, std::string_view second) {
+  return value.choice(std::array{first, second}) == 1 ? Enum{1} : Enum{0};
+}
+
+TaskOptions with_option(TaskOptions task, const Param& option, OptionValue& value) {
+  const std::string& name = option.name;
+  if (name == "key") {
+    task.key = read_template(option.value, value);
+  } else if (name == "unique") {
+    task.unique = read_template(option.value, value);
+  } else if (name == "key_until") {
+    task.key_until = read_choice<KeyUntil>(value, "returned", "done");
+  } else if (name == "unique_until") {
+    task.unique_until = read_choice<UniqueUntil>(value, "done", "started");
+  } else if (name == "unique_after") {
+    task.unique_after = read_choice<UniqueAfter>(value, "success", "any");
+  } else if (name == "unique_for") {
+    task.unique_for = value.duration(Millis{1});
+  } else if (name == "queue") {
     task.queue = value.text();
   } else if (name == "priority") {
     task.priority = static_cast<std::uint8_t>(value.number(0, 9));
@@ -59,9 +93,10 @@ Result<void> TaskTable::read(const ParamSet& record) {
   for (const Param& option : *options) {
     OptionValue value(option.value);
     TaskOptions& task = tasks_[*topic];
-    TaskOptions changed = with_option(task, option.name, value);
+    TaskOptions changed = with_option(task, option, value);
     if (value.fault().empty()) {
       task = std::move(changed);
+      has_keys_ |= !task.key.text.empty() || !task.unique.text.empty();
     } else {
       good = fail(Code::kInvalid, "option " + shown(option.name) + ": " + value.fault());
     }

@@ -11,6 +11,7 @@
 
 #include "core/base/backoff.h"
 #include "core/queue/queue_spec.h"
+#include "headrace/job.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
 
@@ -21,7 +22,20 @@ inline constexpr std::string_view kTaskRecords = "$task.";
 // A job with this tag gets none of the options that a job could set itself from its task.
 inline constexpr std::string_view kOwnOptionsTag = "headrace.own-options";
 
+// A task's ordering key or unique key, which may depend on the parameters of a job.
+struct KeyTemplate {
+  std::string text{};  // As the task declares it. Empty if the task has no such key.
+  // Literal text and the names of parameters in turn. Empty if only the task can fill the template.
+  std::vector<std::string> pieces{};
+};
+
 struct TaskOptions {
+  // A job without its own key gets the task's key when it is added, with the options of that key.
+  KeyTemplate key{}, unique{};
+  KeyUntil key_until{};
+  UniqueUntil unique_until{};
+  UniqueAfter unique_after{};
+  Millis unique_for{};
   // These two are copied into a job when the job is added.
   std::string queue{};
   std::optional<std::uint8_t> priority{};
@@ -46,6 +60,7 @@ class TaskTable final {
   const TaskOptions* find(std::string_view topic, const std::vector<std::string>& tags) const {
     return tasks_.empty() ? nullptr : look_up(topic, tags);
   }
+  bool has_keys() const { return has_keys_; }  // Whether any task has a KeyTemplate.
   // The backoff of a job with this topic in this queue.
   Backoff backoff_of(std::string_view topic, const QueueSpec& queue) const;
 
@@ -53,6 +68,7 @@ class TaskTable final {
   const TaskOptions* look_up(std::string_view topic, const std::vector<std::string>& tags) const;
 
   std::map<std::string, TaskOptions, std::less<>> tasks_;
+  bool has_keys_ = false;
 };
 
 }  // namespace headrace::job

@@ -7,7 +7,6 @@
 #include "headrace/jobs.h"
 #include "headrace/limits/durable.h"
 #include "headrace/outbox.h"
-#include "nodes/control/workflow_warnings.h"
 
 namespace headrace {
 
@@ -48,7 +47,7 @@ Result<WorkflowCall> to_call(Workflow workflow, BytesView request_digest) {
   if (!workflow.job.id) randombytes_buf(&workflow.job.id.emplace(), sizeof(JobId));
   made.root = *workflow.job.id;
   return append_workflow(made.call.items, std::move(workflow), WorkflowOrigin::kAdded,
-                         request_digest)
+                         {.request = request_digest, .of_content = made.call.repeat})
       .map([&](std::size_t) { return std::move(made); });
 }
 
@@ -80,7 +79,6 @@ Result<JobHandle> add_workflow(const std::shared_ptr<CallTarget>& target, Workfl
 Result<JobHandle> Jobs::add_workflow(Workflow workflow, Millis timeout) {
   const auto target = lock_target();
   if (!target) return fail(Code::kClosed, "the node is closed");
-  control::warn_of_workflow(*target, workflow);
   return control::add_workflow(target, std::move(workflow), target->deadline_for(timeout));
 }
 
@@ -125,9 +123,10 @@ Result<JobId> Transaction::add(JobSpec spec) { return control::add_to(*this, std
 Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_digest) {
   if (const auto target = all.next_item(); !target) return fail(target.error());
   all.repeat_ |= spec.id.has_value();
-  if (!spec.id) randombytes_buf(&spec.id.emplace(), sizeof(JobId));
+  const bool is_chosen = spec.id.has_value();
+  if (!is_chosen) randombytes_buf(&spec.id.emplace(), sizeof(JobId));
   const JobId id = *spec.id;
-  auto job = to_new_job(std::move(spec));
+  auto job = is_chosen ? to_new_job(std::move(spec)) : to_new_job(std::move(spec), id);
   if (job && job->level == Level::kMemory)
     job = fail(Code::kInvalid,
                "a job of level memory is never stored, so it can't be part of a transaction");
@@ -140,7 +139,6 @@ Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_
 Result<JobId> Transaction::add_workflow(Workflow workflow) {
   const auto target = next_item();
   if (!target) return fail(target.error());
-  control::warn_of_workflow(**target, workflow);
   const auto made = control::to_call(std::move(workflow));
   const auto append = [&](const control::WorkflowCall& one) {
     repeat_ |= one.call.repeat;

@@ -75,7 +75,8 @@ Result<void> check(const DurableEvent& event) {
 }
 
 Result<void> check(JobSpec job) {
-  return to_new_job(std::move(job)).map([](const NewJob&) {});
+  const auto id = job.id;
+  return to_new_job(std::move(job), id).map([](const NewJob&) {});
 }
 
 template <typename Kind, typename Id>

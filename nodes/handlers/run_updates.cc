@@ -28,7 +28,7 @@ Result<JobId> give_id(JobSpec& spec) {
 Result<JobId> append_job(Bytes& items, JobSpec spec) {
   auto id = give_id(spec);
   if (!id) return id;
-  const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
+  const auto encoded = to_new_job(std::move(spec), *id).map(call::to_bytes<NewJob>);
   if (!encoded) return fail(encoded.error());
   items += *encoded;
   return id;

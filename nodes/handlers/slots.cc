@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "nodes/control/workflow_warnings.h"
 #include "nodes/events/waits.h"
 #include "nodes/handlers/deferred_wait.h"
 #include "nodes/threads/clock.h"
@@ -104,8 +103,6 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
   if (updates != nullptr) {
     if (auto outputs = updates->close(); end.kind == JobEnd::Kind::kOk)
       end.outputs = std::move(outputs);
-    if (auto note = control::workflow_warning(end.outputs); note && run.consumer->warn)
-      run.consumer->warn(note->code, std::move(note->text));
   }
   if (updates != nullptr) {
     if (run.lent) take_back_now(run);

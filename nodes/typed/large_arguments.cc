@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "core/base/digest.h"
 #include "core/base/reason.h"
 #include "core/call/job/argument_limit.h"
 #include "core/call/job/task_params.h"
 #include "core/value/value_codec.h"
-#include "nodes/typed/sha256.h"
 
 namespace headrace::runtime {
 

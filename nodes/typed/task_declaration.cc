@@ -1,5 +1,6 @@
 #include "nodes/typed/task_declaration.h"
 
+#include "core/base/digest.h"
 #include "core/queue/task_table.h"
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
@@ -7,7 +8,6 @@
 #include "nodes/events/event_access.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
-#include "nodes/typed/sha256.h"
 
 namespace headrace::runtime {
 namespace {

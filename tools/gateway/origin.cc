@@ -27,7 +27,8 @@ void erase_trace(Workflow& workflow) {
 Bytes digest_of(JobSpec spec) {
   erase_trace(spec);
   Bytes encoded;
-  if (auto job = to_new_job(std::move(spec))) call::Put::whole(encoded, *job);
+  const auto id = spec.id;
+  if (auto job = to_new_job(std::move(spec), id)) call::Put::whole(encoded, *job);
   return hash_of_secret(encoded).substr(0, kRequestDigestBytes);
 }
 

@@ -5,7 +5,6 @@
 #include "headrace/limits/gateway.h"
 #include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
-#include "nodes/control/workflow_warnings.h"
 #include "nodes/threads/clock.h"
 #include "tools/cli/json.h"
 #include "tools/gateway/fields.h"
@@ -25,15 +24,6 @@ Result<void> send_body(const Request& request, const Read& read, const Send& sen
   return control::or_full(send(*body, *origin));
 }
 
-// A store refuses another job under a known ID, but only marks such an event.
-Result<void> check_repeat(const auto&) { return {}; }
-Result<void> check_repeat(const Stored& event) {
-  if (!event.differs) return {};
-  return fail(Code::kInvalid,
-              "event " + event.id.hex() +
-                  " was not stored, because a different event had the same ID or Idempotency-Key");
-}
-
 tl::unexpected<Error> lost_key_store() {
   return fail(Code::kUnreachable,
               "the gateway has lost the store to which it sends adds; repeat the request");
@@ -44,7 +34,7 @@ template <typename Format>
 auto answering(const Request& request, Format format) {
   return [exchange = request.exchange, token = request.token, client = request.client,
           format = std::move(format)](const auto& outcome) {
-    auto good = outcome.and_then([](const auto& value) { return check_repeat(value); });
+    auto good = outcome.map([](const auto&) {});
     if (!good && good.error().code == Code::kClosed)
       good = client && client != token->client() ? lost_key_store() : shutting_down();
     if (!good) return exchange->respond(cli::error_response(good.error()));
@@ -71,7 +61,7 @@ Json added_json(const JobId& id, bool existed, bool is_repeat) {
 Json stored_json(const Stored& event) {
   return marked(
       {{"id", event.id.hex()}, {"destinations", event.destinations}, {"existed", event.repeated}},
-      event.repeated && !event.differs);
+      event.repeated);
 }
 
 Json published_json(const Published& event) {
@@ -99,10 +89,7 @@ Json committed_json(const Committed& committed, const std::vector<JobId>& sent) 
     jobs.push_back(added_json(committed.jobs[i], committed.jobs[i] != sent[i],
                               std::ranges::binary_search(committed.repeated_jobs, i)));
   }
-  for (const Stored& event : committed.events) {
-    events.push_back(stored_json(event));
-    if (event.differs) events.back()["differs"] = true;
-  }
+  for (const Stored& event : committed.events) events.push_back(stored_json(event));
   const auto is_repeat = [](const Json& item) { return item.contains("repeated"); };
   const bool is_all_known = (!jobs.empty() || !events.empty()) &&
                             std::ranges::all_of(jobs, is_repeat) &&
@@ -163,8 +150,6 @@ Result<void> post_transaction(const Request& request) {
 Result<void> post_workflow(const Request& request) {
   return send_body(
       request, read_workflow_body, [&](Workflow& tree, Origin& origin) -> Result<bool> {
-        if (auto note = control::workflow_warning(tree))
-          request.token->log()(note->code, std::move(note->text));
         const Bytes digest = origin.apply(tree);
         auto made = control::to_call(std::move(tree), digest);
         if (!made) return fail(made.error());

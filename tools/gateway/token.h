@@ -28,7 +28,6 @@ class Token final : public std::enable_shared_from_this<Token> {
 
   const TokenEntry& entry() const { return entry_; }
   const ClientPtr& client() const { return client_; }
-  const Log& log() const { return cluster_.log.write; }
   KeyOwner& key_owner() { return key_owner_; }
   const std::shared_ptr<client::Connection>& connection() const;
   // Opens the leaf at the first call, and blocks until a store has admitted the leaf.

@@ -12,7 +12,6 @@
 #include "headrace/limits/workflows.h"
 #include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
-#include "nodes/control/workflow_warnings.h"
 
 namespace headrace::python {
 namespace {
@@ -129,18 +128,10 @@ py::object parts_of_job(const JobsObject& self, const py::object& id, const py::
                         self.host->for_handles());
 }
 
-// Gives the warning that C++ logs as a RuntimeWarning, which names the caller's line.
-Workflow to_added_workflow(py::handle spec) {
-  auto workflow = to_workflow(spec);
-  if (const auto note = control::workflow_warning(workflow))
-    py::module_::import("headrace._log").attr("warn_caller")(from_text(note->text));
-  return workflow;
-}
-
 py::object add_workflow_now(const JobsObject& self, const py::object& spec,
                             const py::object& timeout) {
   const auto target = self.host->target();
-  auto workflow = to_added_workflow(spec);
+  auto workflow = to_workflow(spec);
   const auto wait = to_deadline(timeout);
   return to_job_handle(*self.host, waiting([&] {
     return control::add_workflow(target, std::move(workflow), wait);
@@ -150,7 +141,7 @@ py::object add_workflow_now(const JobsObject& self, const py::object& spec,
 py::object add_workflow_later(const JobsObject& self, const py::object& spec,
                               const py::object& timeout) {
   const auto target = self.host->target();
-  auto workflow = to_added_workflow(spec);
+  auto workflow = to_workflow(spec);
   const auto wait = to_deadline(timeout);
   const Promise promise(*self.host);
   auto settle = promise.settler<JobHandle>([kept = self.host->for_handles()](const JobHandle& job) {
@@ -163,7 +154,7 @@ py::object add_workflow_later(const JobsObject& self, const py::object& spec,
 // Raises what adding or returning the workflow would raise, and needs no node.
 void check_workflow_spec(const py::object& spec, bool is_returned) {
   Bytes item;
-  take(append_workflow(item, is_returned ? to_workflow(spec) : to_added_workflow(spec),
+  take(append_workflow(item, to_workflow(spec),
                        is_returned ? WorkflowOrigin::kReturned : WorkflowOrigin::kAdded));
 }
 

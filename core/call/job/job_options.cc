@@ -204,7 +204,7 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .type = JobOptionType::kDuration,
                 .low = 1,
                 .placeholder = "DURATION",
-                .help = "Hold the unique key for this long after the add."},
+                .help = "Hold the unique key at least this long after the add."},
      .members = stored_in(&JobSpec::unique_for, &JobExtras::unique_for)},
     {.option = {.name = "time_limit",
                 .type = JobOptionType::kDuration,
@@ -260,7 +260,7 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
     {.option = {.name = "unique_after",
                 .type = JobOptionType::kChoice,
                 .placeholder = "END",
-                .help = "Ends that keep a timed key: any (default) or success."},
+                .help = "Ends that keep a timed key: success (default) or any."},
      .members = stored_in(&JobSpec::unique_after, &JobExtras::unique_after)},
 });
 

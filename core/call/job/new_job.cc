@@ -6,6 +6,7 @@
 #include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/job/content_digest.h"
 #include "core/call/job/job_options.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
@@ -33,7 +34,7 @@ const char* fault_of(const JobExtras& of, Level level) {
   const bool lasts = of.unique_for != Millis{}, until = of.unique_until != UniqueUntil::kDone;
   if (of.unique.empty() && (lasts || until)) return "unique_for and unique_until need a unique key";
   if (lasts && until) return "give unique_for or unique_until, not both";
-  if (!lasts && of.unique_after != UniqueAfter::kAny) return "unique_after needs unique_for";
+  if (!lasts && of.unique_after != UniqueAfter::kSuccess) return "unique_after needs unique_for";
   if (of.time_limit != Millis{} && of.soft_time_limit > of.time_limit)
     return "soft_time_limit must not be greater than time_limit";
   return nullptr;
@@ -56,7 +57,8 @@ Result<void> check_given_job(const NewJob& job) {
 }  // namespace
 
 std::size_t JobExtras::bytes() const {
-  return sizeof *this + option_heap_bytes(*this) + headers.size() + request_digest.size();
+  return sizeof *this + option_heap_bytes(*this) + headers.size() + request_digest.size() +
+         content_digest.size();
 }
 
 Bytes JobExtras::named_options() const { return encode_options(job_options_sent_by_name(), *this); }
@@ -91,6 +93,8 @@ Result<void> check_new(const NewJob& job) {
                     " bytes; the limit is " + std::to_string(limits::kParamsBytes) +
                     ": put large data in the payload");
   }
+  if (job.extras && job.extras->content_digest.size() > Digest::kBytes)
+    return fail(Code::kInvalid, "the job's content digest is malformed");
   if (job.id && job.id->is_zero()) return fail(Code::kInvalid, "a job's id must not be zero");
   return job.extras ? check_extras(*job.extras, job.level) : Result<void>{};
 }
@@ -103,6 +107,14 @@ Result<void> check_new(const std::vector<NewJob>& jobs) {
 }
 
 Result<NewJob> to_new_job(JobSpec&& spec) {
+  const auto id = spec.id;
+  auto job = to_new_job(std::move(spec), id);
+  if (id && job && !job->payload.empty())
+    job->extras.edit().content_digest = ContentDigest(*job).finish();
+  return job;
+}
+
+Result<NewJob> to_new_job(JobSpec&& spec, std::optional<JobId> id) {
   if (spec.priority < 0 || spec.priority > 9) {
     return fail(Code::kInvalid, "priority " + std::to_string(spec.priority) + ": give 0 to 9");
   }
@@ -110,7 +122,7 @@ Result<NewJob> to_new_job(JobSpec&& spec) {
     return fail(Code::kInvalid, "give delay or not_before, not both");
   auto params = encode(spec.params);
   if (!params) return fail(params.error());
-  NewJob job{spec.id,
+  NewJob job{id,
              std::move(spec.topic),
              static_cast<std::uint8_t>(spec.priority),
              spec.not_before,

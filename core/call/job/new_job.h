@@ -36,9 +36,11 @@ struct JobExtras {
   std::optional<WallTime> deadline{};
   Millis deadline_in{};
   KeyUntil key_until = KeyUntil::kReturned;
-  UniqueAfter unique_after = UniqueAfter::kAny;
+  UniqueAfter unique_after = UniqueAfter::kSuccess;
   // No option. The gateway sets this hash, which an add with the same ID must have too, or none.
   Bytes request_digest{};
+  // No option. Set if the caller chose the ID of a job with a payload or parts: see ContentDigest.
+  Bytes content_digest{};
 
   bool operator==(const JobExtras&) const = default;
   bool has_deadline() const { return deadline || deadline_in != Millis{}; }
@@ -65,6 +67,7 @@ struct JobExtras {
     f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
     f.later_if(deadline.has_value(), [&] { f.time(deadline); });
     f.later_if(!request_digest.empty(), [&] { f.bin(request_digest, kRequestDigestBytes); });
+    f.later(content_digest, Bytes{});
   }
   Bytes named_options() const;
   void set_named_options(BytesView encoded);
@@ -109,6 +112,8 @@ Result<void> check_new(const NewJob& job);
 Result<void> check_new(const std::vector<NewJob>& jobs);
 // Checks the spec, and encodes its parameters.
 Result<NewJob> to_new_job(JobSpec&& spec);
+// The same, but the job gets `id` and no content digest. For an ID that the caller has not chosen.
+Result<NewJob> to_new_job(JobSpec&& spec, std::optional<JobId> id);
 // Lets the job start no earlier than after `delay` and at `not_before`. kInvalid: it could never run.
 Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_before);
 // The durability level that the answer to an add of these jobs can report.

@@ -13,6 +13,10 @@ inline constexpr const char* kOverflowParam = "#payload";
 
 // Whether a task's arguments are in the job's payload.
 bool has_arguments_in_payload(const ParamSet& params);
+// False for nearly all other jobs, and needs no decoding.
+inline bool may_have_arguments_in_payload(BytesView params) {
+  return params.find(kPartsParam) != BytesView::npos;
+}
 // Returns the parameters that such a job would have if they were small. kInvalid.
 Result<ParamSet> unpack_arguments(const ParamSet& params, BytesView payload);
 

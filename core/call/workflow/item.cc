@@ -6,6 +6,7 @@
 #include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/call/fields.h"
+#include "core/call/job/content_digest.h"
 #include "headrace/limits/durable.h"
 
 namespace headrace {
@@ -49,8 +50,7 @@ struct EarliestStart {
 
 class WorkflowWriter final {
  public:
-  WorkflowWriter(WorkflowOrigin origin, BytesView request_digest)
-      : origin_(origin), request_digest_(request_digest) {}
+  WorkflowWriter(WorkflowOrigin origin, RootDigests digests) : origin_(origin), digests_(digests) {}
 
   // `parent` is the position of the parent's job, and 0 for the root itself.
   // NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
@@ -61,6 +61,9 @@ class WorkflowWriter final {
     const auto position = jobs_;
     if (workflow.delay < Millis{} || (workflow.not_before && workflow.delay != Millis{}))
       return fail(Code::kInvalid, "give the workflow a positive delay or not_before, not both");
+    if (!workflow.parts.empty() && workflow.job.key_until == KeyUntil::kDone)
+      return fail(parts_would_not_wait(workflow.job.topic));
+    if (jobs_ == 0) has_more_jobs_ = !workflow.parts.empty() || workflow.on_error;
     start = {std::max(start.delay, workflow.delay), std::max(start.time, workflow.not_before)};
     auto good = write_job(workflow.job, parent, encoded_mode(workflow.on_failure), start);
     if (good && workflow.on_error)
@@ -71,7 +74,12 @@ class WorkflowWriter final {
     return good;
   }
 
-  std::size_t append_to(Bytes& items) const {
+  std::size_t append_to(Bytes& items) {
+    if (content_) {
+      root_.job.extras.edit().content_digest = content_->finish();
+      const Bytes root = call::to_bytes(root_);
+      steps_.replace(0, root.size(), root);
+    }
     wire::Writer(items).map(1).u64(static_cast<std::uint64_t>(origin_)).array(jobs_).raw(steps_);
     return jobs_;
   }
@@ -81,24 +89,37 @@ class WorkflowWriter final {
     if (jobs_ == limits::kWorkflowJobs)
       return workflow_too_large(std::to_string(limits::kWorkflowJobs) + " jobs");
     topic_ = spec.topic;
-    auto job = to_new_job(std::move(spec));
+    const auto id = spec.id;
+    auto job = to_new_job(std::move(spec), id);
     const auto good = job.and_then([&](NewJob& one) {
       return check_workflow_job(one, jobs_ == 0 && origin_ == WorkflowOrigin::kAdded).and_then([&] {
         return hold_back(one, start.delay, start.time);
       });
     });
     if (!good) return fail("the job " + shown(topic_) + " of the workflow: ", good.error());
-    if (jobs_ == 0 && !request_digest_.empty()) job->extras.edit().request_digest = request_digest_;
+    if (jobs_ == 0) begin_digests(*job);
     EncodedStep step{static_cast<std::uint32_t>(jobs_++ - parent), mode, std::move(*job)};
     call::Put::whole(steps_, step);
+    if (content_ && jobs_ > 1) content_->add_part(step.distance, step.job);
+    if (content_ && jobs_ == 1) root_ = std::move(step);
     if (steps_.size() + kHeadBytes <= limits::kTransactionBytes) return {};
     return workflow_too_large(std::to_string(limits::kTransactionBytes >> 20) + " MiB");
+  }
+
+  void begin_digests(NewJob& root) {
+    if (!digests_.request.empty()) root.extras.edit().request_digest = digests_.request;
+    if (!digests_.of_content || (root.payload.empty() && !has_more_jobs_)) return;
+    content_.emplace(root);
+    root.extras.edit().content_digest.resize(Digest::kBytes);  // append_to() fills in these bytes.
   }
 
   static constexpr std::size_t kHeadBytes = 7;
 
   const WorkflowOrigin origin_;
-  const BytesView request_digest_;
+  const RootDigests digests_;
+  std::optional<ContentDigest> content_;
+  EncodedStep root_;  // Only with `content_`.
+  bool has_more_jobs_ = false;
   Bytes steps_;
   std::size_t jobs_ = 0;
   std::string topic_;
@@ -123,9 +144,17 @@ tl::unexpected<Error> workflow_too_large(const std::string& limit) {
                   "; let some of its jobs return the rest as workflows");
 }
 
+Error parts_would_not_wait(std::string_view parent) {
+  return {Code::kInvalid,
+          "key_until=done cannot order the parts of " + shown(parent) +
+              ", because they would start at once, without its key; to run workflows one after "
+              "the other, add a job with key and key_until=done whose task or handler returns the "
+              "workflow; to order only this job, pass key_until=returned"};
+}
+
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin,
-                                    BytesView request_digest) {
-  WorkflowWriter writer(origin, request_digest);
+                                    RootDigests digests) {
+  WorkflowWriter writer(origin, digests);
   return writer.write(workflow, 0, 1, {}).map([&] { return writer.append_to(items); });
 }
 

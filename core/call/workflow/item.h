@@ -15,11 +15,18 @@ namespace headrace {
 
 enum class WorkflowOrigin : std::uint8_t { kAdded, kReturned };
 
+// The digests that the root gets. See JobExtras.
+struct RootDigests {
+  BytesView request{};
+  bool of_content = false;  // For a root whose ID the caller has chosen.
+};
+
 // Returns the number of jobs. `items` is unchanged after an error, whose message names the job.
-// The root gets `request_digest` (see JobExtras).
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin,
-                                    BytesView request_digest = {});
+                                    RootDigests digests = {});
 tl::unexpected<Error> workflow_too_large(const std::string& limit);
+// Refuses KeyUntil::kDone for a job with parts, which takes its ordering key only after them.
+Error parts_would_not_wait(std::string_view parent);
 std::optional<OnFailure> parse_on_failure(std::string_view word);  // "fail", "run" or "stop".
 
 bool is_workflow_item(BytesView item);

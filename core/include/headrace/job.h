@@ -82,8 +82,8 @@ Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done" or "st
 
 // After which final states a job goes on holding its key for JobSpec::unique_for.
 enum class UniqueAfter : std::uint8_t {
-  kAny = 0,
-  kSuccess = 1,  // Any other end releases the key, so the next add runs the work again.
+  kSuccess = 0,  // Any other end releases the key, so the next add runs the work again.
+  kAny = 1,
 };
 
 // How long a job that returns a workflow holds its ordering key (JobSpec::key).
@@ -104,7 +104,7 @@ struct JobSpec {
   unsigned max_attempts = 10;
   Level level = Level::kDisk;
   // An ID of your choice, which makes the add idempotent: adding the ID again gives the same job.
-  // The repeated add fails with kInvalid if the topic, parameters or payload size differ.
+  // The repeated add fails with kInvalid if the topic, parameters, payload or parts differ.
   std::optional<JobId> id{};
   std::string queue{};  // Must exist (kNotFound). Empty: the queue that matches the topic.
   std::string key{};    // Ordering key: a queue runs the jobs of one key one by one, in order.
@@ -114,7 +114,8 @@ struct JobSpec {
   // Deduplication key. While a job with the same topic holds this key, the add returns that job.
   std::string unique{};
   UniqueUntil unique_until = UniqueUntil::kDone;
-  // Instead of `unique_until`: hold the key for this long after the add. See `unique_after`.
+  // Instead of `unique_until`: a finished job holds the key until this long after its add, if
+  // `unique_after` allows that. An unfinished job holds the key in any case.
   Millis unique_for{};
   // An attempt that runs longer fails, but its thread is not killed. 0: the queue's setting.
   Millis time_limit{};
@@ -133,7 +134,7 @@ struct JobSpec {
   std::optional<WallTime> deadline{};
   Millis deadline_in{};  // Like `deadline`, but counted from the add. Set only one of them.
   KeyUntil key_until = KeyUntil::kReturned;
-  UniqueAfter unique_after = UniqueAfter::kAny;  // Needs `unique_for`.
+  UniqueAfter unique_after = UniqueAfter::kSuccess;  // Needs `unique_for`.
 };
 
 // What a handler reported with RunningJob::progress().

@@ -22,7 +22,7 @@ Value sample_of(const JobOption& option) {
     case JobOptionType::kTexts: return Value::Array{"b", "a", "c"};
     case JobOptionType::kChoice:
       if (option.name == "key_until") return "done";
-      if (option.name == "unique_after") return "success";
+      if (option.name == "unique_after") return "any";
       return option.name == "level" ? "os" : "started";
     case JobOptionType::kTime: return kYear2096;
     case JobOptionType::kId: return "0123456789abcdef0123456789abcdef";

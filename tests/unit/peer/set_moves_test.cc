@@ -11,6 +11,7 @@ std::vector<JobId> leave_unique_keys(SetWorld& w, const std::string& topic, std:
     JobExtras& extras = jobs[i].extras.edit();
     extras.unique = std::to_string(i);
     extras.unique_for = std::chrono::hours{1};
+    extras.unique_after = UniqueAfter::kAny;
     extras.expires_in = Millis{100};
   }
   auto ids = w.call_at(w.host, call::AddJobs{false, std::move(jobs)}).value().ids;

@@ -100,7 +100,7 @@ void apply_root_options(const JobSpec& given, JobSpec& root) {
   if (root.unique_until == UniqueUntil::kDone && root.unique_for == Millis{}) {
     root.unique_until = given.unique_until;
     root.unique_for = given.unique_for;
-    if (root.unique_after == UniqueAfter::kAny) root.unique_after = given.unique_after;
+    if (root.unique_after == UniqueAfter::kSuccess) root.unique_after = given.unique_after;
   }
   if (!root.expires && root.expires_in == Millis{}) {
     root.expires = given.expires;

@@ -50,7 +50,7 @@ JobSpec without_root_options(JobSpec job) {
   job.id.reset();
   job.unique.clear();
   job.unique_until = UniqueUntil::kDone;
-  job.unique_after = UniqueAfter::kAny;
+  job.unique_after = UniqueAfter::kSuccess;
   job.unique_for = job.expires_in = job.deadline_in = {};
   job.deadline.reset();
   job.expires.reset();

@@ -24,6 +24,8 @@ Tag WorkflowPlans::plan_workflow(bool is_added_twice, bool may_hold_keys) {
     WorkflowJob& job = jobs_.at(tag);
     job.holds_key = may_hold_keys && world_.random.chance(job.returned != 0 ? 0.5 : 0.1);
     if (job.holds_key) job.key = "held";
+    // A parent cannot hold its key for its parts.
+    if (!job.parts.empty() && job.mode != PartsMode::kOnError) job.holds_key = false;
     // A job that finishes before the home has seen its root would finish in both adds.
     if (is_added_twice) world_.ledger.job(tag).plan.expires = job.deadline = {};
   }
@@ -113,7 +115,8 @@ JobSpec WorkflowPlans::spec_of(Tag tag) const {
           .unique = at(tag).unique,
           .unique_for = std::chrono::hours{at(tag).unique.empty() ? 0 : 24},
           .deadline_in = at(tag).deadline,
-          .key_until = at(tag).holds_key ? KeyUntil::kDone : KeyUntil::kReturned};
+          .key_until = at(tag).holds_key ? KeyUntil::kDone : KeyUntil::kReturned,
+          .unique_after = at(tag).unique.empty() ? UniqueAfter::kSuccess : UniqueAfter::kAny};
 }
 
 Workflow WorkflowPlans::workflow_of(Tag tag) const {

@@ -48,6 +48,7 @@ NewJob new_job(const JobPlan& plan, WallTime now) {
   if (!plan.unique.empty()) {
     job.extras.edit().unique = plan.unique;
     if (plan.has_window()) job.extras.edit().unique_for = std::chrono::hours{24};
+    if (plan.has_window()) job.extras.edit().unique_after = UniqueAfter::kAny;
   }
   return job;
 }

@@ -44,6 +44,9 @@ struct AddRequest {
   QueueTablePtr planned_with{};
   bool is_all_new = true;     // No check has found a repeat or a duplicate.
   bool fits_on_disk = false;  // As of the first check, because the staged rows use up the space.
+  bool has_task_keys = false;
+  // The jobs that lack a key of their task. Such a job is refused unless it is a repeat.
+  std::map<std::size_t, Error> keyless{};
 
   // Whether `alike` is complete. The jobs then have the defaults of their tasks and queues.
   bool is_planned() const { return alike.size() == jobs.size(); }

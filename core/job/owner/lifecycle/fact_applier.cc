@@ -114,7 +114,7 @@ void FactApplier::judge_root(Turn& turn, std::uint64_t number, const JobPtr& hol
         if (!found || !is_at_home((*found)->number)) return;
         const JobPtr& root = *found;
         if (other && other->add() != root->add() && !other->extended->moved &&
-            fingerprint(*other) == fingerprint(*root))
+            have_same_content(*other, *root))
           table_.on_duplicate(later, *root);
         if (finisher_.end_if_stopped(later, root) || finisher_.drop_if_key_lost(later, root))
           return;

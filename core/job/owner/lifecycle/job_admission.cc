@@ -8,6 +8,7 @@
 #include "core/call/job/task_params.h"
 #include "core/job/owner/lifecycle/repeat_checks.h"
 #include "core/job/owner/lifecycle/room_checks.h"
+#include "core/job/owner/lifecycle/task_keys.h"
 
 namespace headrace::job {
 namespace {
@@ -59,6 +60,7 @@ void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_rep
 void JobAdmission::begin(Turn& turn, Pending& add) {
   HEADRACE_CHECK(!add.jobs.empty());
   add.arrived = turn.mono;
+  apply_task_keys(add, queues_.table()->tasks());
   choose_lookups(turn, add);
   // Schedules have the line 0. Their owners agree in another way on the job of a due time.
   if (inquire_) add.inquiry = inquire_(add.jobs, add.may_repeat && add.line != 0);
@@ -156,7 +158,10 @@ void JobAdmission::look_up(const std::shared_ptr<Pending>& add) {
       add->to_look_up.clear();
       advance_line(turn, add->line);
     };
-    storage_.look_up(*add->jobs[i].id, read);
+    // The stored job has no digest if its first add had no ID.
+    const NewJob& job = add->jobs[i];
+    storage_.look_up(*job.id, read,
+                     !job.extras->content_digest.empty() && job.payload.size() > kPayloadInRow);
   }
 }
 
@@ -205,6 +210,7 @@ void JobAdmission::answer(Turn& turn, Pending& add) {
 }
 
 Result<Added> JobAdmission::admit(Turn& turn, AddRequest&& add) {
+  apply_task_keys(add, queues_.table()->tasks());
   const auto demand = check(turn, add);
   if (!demand) return fail(demand.error());
   for (const auto& [queue, jobs] : demand->by_queue) claims_.added_here(queues_.of(*queue), jobs);
@@ -404,6 +410,7 @@ Result<JobAdmission::Demand> JobAdmission::check(const Now& now, AddRequest& add
     if (!is_new) continue;
     if (!add.is_planned()) apply_task(add.jobs[i], *queues_.table());
     auto good = caller_order_.check(add.label_of(i), add.jobs[i]);
+    if (const auto why = add.keyless.find(i); why != add.keyless.end()) good = fail(why->second);
     if (good) good = count_jobs(now, add, i, demand);
     if (good && !add.fits_on_disk)
       demand.disk_bytes += least_disk_bytes(std::span(add.jobs).subspan(i, add.weight(i)));

@@ -40,7 +40,7 @@ class JobAdmission final {
   using Admitted = std::function<void(Result<Added> added)>;
 
   // Adds all jobs or none. `may_repeat`: the caller may have added them before. An existing ID
-  // stands for its job, and fails with kInvalid if the topic, parameters or payload length differ.
+  // stands for its job, and fails with kInvalid if the JobContent differs.
   void add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
            const Origin& from = {}, ExtraRows extra_rows = {});
   // Like add(), but accepts or refuses each job by itself. The IDs must differ.

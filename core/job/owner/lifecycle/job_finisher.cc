@@ -56,8 +56,11 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
     waiting_.timers().cancel_expiry(*job);
   }
   if (lane.queue->spec.name != kDefaultQueue) job->extended.edit().ended_in = lane.queue->spec.name;
-  if (job->extras && !job->extras->unique.empty() && !keeps_key(*job->extras, state))
+  if (job->extras && keeps_key(*job->extras, state)) {
+    storage_.unique_keys().keep_for_window(turn, *job);
+  } else if (job->extras && !job->extras->unique.empty()) {
     storage_.unique_keys().release(*job);
+  }
   // A part reports nothing, because its root is stopped too, or fails with the part.
   if (state == JobState::kStopped && job->extended->stop_cause == FactKind::kDeadline &&
       job->link->key.is_zero())

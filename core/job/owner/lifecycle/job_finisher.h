@@ -19,7 +19,7 @@ const char* why_ended(JobState state);
 const char* why_ended(JobState state, const Job& job);  // Also names the cause of a stop.
 // The error of a job that is dropped for the holder of its unique key.
 std::string why_key_is_taken(const JobId& holder);
-// For how long the job may still hold its unique key. max() means until the key is released.
+// The rest of the window of the job's unique key. max() means that the key has no window.
 Millis key_is_held_for(const Job& job, WallTime now);
 
 class JobFinisher final {

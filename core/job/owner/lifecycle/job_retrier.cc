@@ -71,12 +71,12 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   extras.request_digest.clear();
   if (extras.unique_for != Millis{}) {
     // The copy takes over the rest of the window, so that a duplicate add returns the copy.
-    extras.unique_for =
-        may_take_key(job, holder.has_value()) ? key_is_held_for(job, now.wall) : Millis{};
-    if (extras.unique_for == Millis{}) {
+    extras.unique_for = key_is_held_for(job, now.wall);
+    if (extras.unique_for != Millis{} && !may_take_key(job, holder.has_value())) {
       extras.unique.clear();
-      extras.unique_after = UniqueAfter::kAny;
+      extras.unique_for = {};
     }
+    if (extras.unique_for == Millis{}) extras.unique_after = JobExtras{}.unique_after;
   }
   if (queues_.table()->find(extras.queue) == nullptr) extras.queue.clear();
   if (job.in_workflow() && !succeeded) copy.step.edit() = step_of_copy(now, job);

@@ -35,7 +35,8 @@ bool are_alike(const NewJob& job, const NewJob& next) {
 
 // The answers of other owners would grow stale, and a joined add is small.
 bool AddStager::is_large(const AddRequest& add) const {
-  if (add.joined || add.inquiry || !add.known.empty() || add.is_planned()) return false;
+  if (add.joined || add.inquiry || !add.known.empty() || !add.keyless.empty() || add.is_planned())
+    return false;
   std::size_t bytes = 0;
   for (const NewJob& job : add.jobs) {
     // Such a job is never stored, so it must leave no staged row.

@@ -42,8 +42,9 @@ class JobStorage final {
 
   JobPtr find_memory_job(const JobId& id) const;
   // Reads the stored job that has this ID. `done` is called in a later turn.
-  void look_up(const JobId& id, Lookups::Done done) {
-    lookups_.ask({Lookups::Depth::kContents, numbers().number_in(id), id}, std::move(done));
+  void look_up(const JobId& id, Lookups::Done done, bool with_payload = false) {
+    lookups_.ask({Lookups::Depth::kContents, numbers().number_in(id), id, with_payload},
+                 std::move(done));
   }
   // False if the job was removed, or if its retention period is over.
   bool is_retained(const Now& now, const Standing& job) {

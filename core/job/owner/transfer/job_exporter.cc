@@ -220,7 +220,11 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     if (job.in_workflow()) storage_.workflows().on_moved_away(job);
     job.wait = {};
     ExtendedState& extended = job.extended.edit();
-    if (!job.extras->unique.empty() && !keeps_key(job)) storage_.unique_keys().release(job);
+    if (!job.extras->unique.empty() && keeps_key(job)) {
+      storage_.unique_keys().keep_for_window(turn, job);
+    } else if (!job.extras->unique.empty()) {
+      storage_.unique_keys().release(job);
+    }
     extended.removed = extended.moved = true;
     extended.travel = {to};
     job.state = JobState::kDropped;

@@ -13,9 +13,8 @@ bool is_same_job(const Job& arriving, const Job& here) {
   if (here.extended->moved) return false;  // The job is coming back.
   // A tenant must not make another party's job look like a repeat.
   if (here.extended->id_from_tenant && here.purged)
-    return arriving.extended->id_from_tenant && fingerprint(arriving) == fingerprint(here);
-  return here.purged || std::tie(arriving.topic, arriving.params, arriving.payload_bytes) ==
-                            std::tie(here.topic, here.params, here.payload_bytes);
+    return arriving.extended->id_from_tenant && have_same_content(arriving, here);
+  return (here.purged && fingerprint(here) == 0) || have_same_content(arriving, here);
 }
 
 // Whether `here` keeps its ID against a different job. Only an ID that a tenant has chosen ever
@@ -23,7 +22,7 @@ bool is_same_job(const Job& arriving, const Job& here) {
 bool keeps_id(const Job& here, const Job& arriving) {
   const bool from_tenant = arriving.extended->id_from_tenant;
   if (here.extended->moved &&
-      (!from_tenant || fingerprint(here) == 0 || fingerprint(arriving) == fingerprint(here)))
+      (!from_tenant || fingerprint(here) == 0 || have_same_content(arriving, here)))
     return false;
   if (is_same_job(arriving, here)) return false;
   if (!here.extended->id_from_tenant) return true;
@@ -178,7 +177,8 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
       transfer.label.purpose == TransferLabel::Purpose::kMove && transfer.undo_rank == 0;
   UniqueKeys& keys = storage_.unique_keys();
   for (const auto& key : transfer.label.keys) {
-    if (!of_home && keys.find(key.name, turn)) {
+    const auto here = keys.find(key.name, turn);
+    if (here && (!of_home || (here->id == key.holder && here->outlasts_window))) {
       if (key.is_asked_for) keys.mark_as_asked_for(turn, key.name);
       continue;
     }
@@ -251,14 +251,17 @@ void JobImporter::add_finished(Turn& turn, Job& job, StoreTime stamp) {
 // takes the key from a job that was added here.
 bool JobImporter::take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose,
                            bool held_at_home) {
+  if (job.extras->unique.empty()) return true;
   const auto held_for = key_is_held_for(job, turn.wall);
-  if (held_for == Millis{}) return true;
   UniqueKeys& keys = storage_.unique_keys();
   const auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
   const auto holder = keys.find(name, turn);
   if (holder && holder->predecessor == job.id) return true;
+  // A job whose window has ended is no duplicate of a job that was added here in the meantime.
+  if (held_for == Millis{} && holder && holder->id != job.id) return true;
   const bool inherits = holder && UniqueKeys::passes_on(*holder, job.params);
   const bool is_asked_for = purpose == TransferLabel::Purpose::kBequest &&
+                            job.extras->unique_for != Millis{} &&
                             job.extras->unique_after == UniqueAfter::kSuccess;
   // A root that waits has not run itself, but its parts may have run since a home accepted it.
   const bool is_further_on = holder && job.waits() && !job.extended->awaits_root &&
@@ -267,11 +270,11 @@ bool JobImporter::take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose,
       (held_at_home || is_further_on) && job.extras->unique_until != UniqueUntil::kStarted;
   if (!holder || holder->id == job.id || holder->id == job.extras->retry_of || outranks ||
       inherits || waiting_.outgoing().may_have_started(*holder, *job.extras)) {
-    const auto until =
-        held_for == Millis::max() ? StoreTime::max() : storage_.time(turn) + held_for;
+    const bool has_window = held_for != Millis::max() && held_for != Millis{};
+    const auto until = has_window ? storage_.time(turn) + held_for : StoreTime::max();
     keys.hold(turn, name,
               {job.id, job.number, job.level, until, job.extras->queue,
-               inherits ? holder->id : JobId{}, is_asked_for});
+               inherits ? holder->id : JobId{}, is_asked_for, has_window});
     return true;
   }
   const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);

@@ -104,6 +104,7 @@ TEST_CASE("A node heeds the unique keys of the jobs that it has handed over") {
   job.extras.edit().unique = "once";
   const bool has_window = GENERATE(false, true);
   if (has_window) job.extras.edit().unique_for = std::chrono::hours{1};
+  if (has_window) job.extras.edit().unique_after = UniqueAfter::kAny;
   const JobId holder = w.add_at(w.owner, job);
   const call::HandOver hand_over{call::HandOver::Step::kGo};
   REQUIRE(w.until([&] { return w.headway(w.owner, hand_over)->awaited.empty(); }));
@@ -142,12 +143,31 @@ TEST_CASE("A node heeds a handed-over key that has moved on, also after its own 
   CHECK(w.add_at(w.owner, job_with_key("new")) != holder);
 }
 
-TEST_CASE("Only a success at the successor keeps a handed-over key with unique_after") {
+TEST_CASE("An unfinished job holds its key after the window, through a hand-over and restarts") {
+  TravelWorld w;
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  job.extras.edit().unique_for = std::chrono::seconds{30};
+  const JobId holder = w.add_at(w.owner, job);
+  if (GENERATE(false, true)) w.advance(Millis{40'000});
+  w.start_again(w.owner);
+  CHECK(w.add_at(w.owner, job) == holder);
+  const call::HandOver hand_over{call::HandOver::Step::kGo};
+  REQUIRE(w.until([&] { return w.headway(w.owner, hand_over)->awaited.empty(); }));
+  w.advance(Millis{40'000});
+  w.start_again(w.other);
+  w.start_again(w.owner);
+  CHECK(w.add_at(w.other, job) == holder);
+  CHECK(w.add_at(w.owner, job) == holder);
+  w.run(w.worker(), 1);
+  CHECK(w.add_at(w.other, job) != holder);
+}
+
+TEST_CASE("Only a success at the successor keeps a handed-over key with a window") {
   TravelWorld w;
   NewJob job = new_job();
   job.extras.edit().unique = "once";
   job.extras.edit().unique_for = std::chrono::minutes{10};
-  job.extras.edit().unique_after = UniqueAfter::kSuccess;
   const JobId holder = w.add_at(w.owner, job);
   const call::HandOver hand_over{call::HandOver::Step::kGo};
   REQUIRE(w.until([&] { return w.headway(w.owner, hand_over)->awaited.empty(); }));
@@ -165,12 +185,11 @@ TEST_CASE("Only a success at the successor keeps a handed-over key with unique_a
   CHECK(w.owner.peer->store()->job_transfer->where().asked_owners().empty() == !succeeds);
 }
 
-TEST_CASE("A key with unique_after stays in force when the successor retires or has the key too") {
+TEST_CASE("A key with a window stays in force when the successor retires or has the key too") {
   SetWorld w;
   NewJob job = new_job();
   job.extras.edit().unique = "once";
   job.extras.edit().unique_for = std::chrono::minutes{10};
-  job.extras.edit().unique_after = UniqueAfter::kSuccess;
   const auto hand_over = [&](TestPeer& from, TestPeer& to, bool retire) {
     const call::HandOver call{call::HandOver::Step::kGo, to.id().hex(), retire};
     REQUIRE(w.until([&] { return w.headway(from, call)->awaited.empty(); }));
