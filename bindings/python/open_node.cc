@@ -142,6 +142,7 @@ std::shared_ptr<OpenNode> OpenNode::open(NodeOptions options) {
   runtime::InternalOptions internal;  // made here, for the signal mask of this thread
   internal.callbacks_on_loop = false;  // they need the GIL, for which the loop must not wait
   internal.supervisor = take_supervisor();
+  internal.is_service = take_is_service();
   auto task = Background<Node>::start([options = std::move(options), internal] {
     return runtime::open_node(options, internal);
   });

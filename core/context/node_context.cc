@@ -17,6 +17,7 @@ MembershipOptions membership_options(const PeerConfig& config) {
   options.about.tags = config.tags;
   options.about.has_store = config.has_store;
   options.about.reopened = config.reopened;
+  options.about.is_service = config.is_service;
   options.seeds = config.seeds;
   if (!config.has_store && !is_node_name(config.owner)) options.owner = config.owner;
   options.remembered = config.remembered;

@@ -6,6 +6,7 @@
 
 #include "core/base/random.h"
 #include "core/context/event_port.h"
+#include "core/context/installation.h"
 #include "core/context/owner_directory.h"
 #include "core/context/peer_config.h"
 #include "core/context/refused_peers.h"
@@ -29,6 +30,7 @@ struct NodeContext {
   EventPort& events;
   Random random;
   Membership membership;
+  Installation installation{config, membership};
   OwnerDirectory owners{membership};
   RefusedPeers refused{membership};
   schedule::Declared declared;

@@ -50,8 +50,11 @@ struct PeerConfig {
   // The node's own public key if the node is a leaf, and otherwise empty. `id` is then
   // trust::leaf_id() of `credential_key` and this key.
   Bytes leaf_key{};
-  bool reopened = false;  // This process has reopened the store after a failed write.
-  bool daemon = false;    // A daemon answers ServeCall.
+  bool reopened = false;    // This process has reopened the store after a failed write.
+  bool daemon = false;      // A daemon answers ServeCall.
+  bool is_service = false;  // See installation.h, also for `open_endpoint`.
+  // The default address, if discovery finds only the installation there. Otherwise empty.
+  std::string open_endpoint{};
   job::OwnerOptions jobs{};
   unsigned cores = 1;
   unsigned parallel = 0;  // The most handlers at a time, over all consumers. 0 means no limit.
@@ -81,7 +84,7 @@ struct PeerConfig {
   // How the node listens, for workers that follow it.
   std::string listen_host{};  // "*" or a numeric address.
   bool lan = false;
-  std::vector<std::uint32_t> admitted_users{};  // Includes the node's user. Empty if not private.
+  std::vector<std::uint32_t> admitted_users{};  // Of a plain node. Includes the node's user.
   std::string version{};                        // The release that the node reports to the others.
 
   bool is_replica_set = false;        // This is the node of a replica set.

@@ -13,7 +13,7 @@ static_assert(2 * kMostOfEachKind <= limits::kSeeds);
 
 }  // namespace
 
-// The row holds two arrays. A row of release 0.3 or earlier has only the first one.
+// The row holds three arrays. A row of an earlier release has only the first one or two.
 RememberedPeers RememberedPeers::read(const Snapshot& store) {
   const auto bytes = meta::peers(store).value_or(Bytes{});
   wire::Reader in(bytes);
@@ -25,7 +25,26 @@ RememberedPeers RememberedPeers::read(const Snapshot& store) {
     const auto id = in.id<NodeId>();
     peers.stores_.emplace(id, in.text(limits::kEndpointBytes));
   }
+  if (in.ok() && in.at_end()) return peers;
+  for (auto left = in.array(kMostOfEachKind); left > 0 && in.ok(); --left)
+    peers.services_.insert(in.id<NodeId>());
   return in.ok() ? peers : RememberedPeers{};
+}
+
+// Only a hello to a store names its receiver. Discovery finds the other nodes again.
+std::vector<std::string> RememberedPeers::endpoints_to_dial(const PeerConfig& node) const {
+  if (node.open_endpoint.empty()) return endpoints_;
+  std::vector<std::string> endpoints;
+  for (const auto& [id, endpoint] : stores_to_greet(node)) endpoints.push_back(endpoint);
+  return endpoints;
+}
+
+// A service may have had the default address. The programs that found it there follow that address.
+std::map<NodeId, std::string> RememberedPeers::stores_to_greet(const PeerConfig& node) const {
+  auto stores = stores_;
+  if (node.is_service && !node.open_endpoint.empty() && node.control_endpoint != node.open_endpoint)
+    std::erase_if(stores, [this](const auto& store) { return !is_service(store.first); });
+  return stores;
 }
 
 void RememberedPeers::update(const NodeId& self, const Membership& membership,
@@ -36,9 +55,14 @@ void RememberedPeers::update(const NodeId& self, const Membership& membership,
     const auto& endpoint = member.about().control_endpoint;
     if (member.live() && endpoints_.size() < kMostOfEachKind) endpoints_.push_back(endpoint);
     const bool has_room = stores_.size() < kMostOfEachKind || stores_.contains(member.id());
-    if (member.about().has_store && has_room) stores_[member.id()] = endpoint;
+    // A store at this node's own address is a predecessor, which this node has never met.
+    const bool is_here = endpoint == membership.members().front().about().control_endpoint;
+    if (!member.about().has_store || !has_room || is_here) continue;
+    stores_[member.id()] = endpoint;
+    if (member.about().is_service) services_.insert(member.id());
   }
   std::erase_if(stores_, [&](const auto& store) { return settings.is_retired(store.first); });
+  std::erase_if(services_, [&](const NodeId& id) { return !stores_.contains(id); });
   for (const auto& [id, endpoint] : stores_) {
     const auto* member = membership.find(id);
     if (member == nullptr || !member->live()) endpoints_.push_back(endpoint);
@@ -52,6 +76,8 @@ void RememberedPeers::write(WriteBatch& batch) const {
   for (const auto& endpoint : endpoints_) out.text(endpoint);
   out.array(2 * stores_.size());
   for (const auto& [id, endpoint] : stores_) out.id(id).text(endpoint);
+  if (!services_.empty()) out.array(services_.size());
+  for (const auto& id : services_) out.id(id);
   meta::set_peers(batch, bytes);
 }
 

@@ -8,9 +8,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "core/context/peer_config.h"
 #include "core/member/membership.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/store.h"
@@ -24,12 +26,18 @@ class RememberedPeers final {
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const std::map<NodeId, std::string>& stores() const { return stores_; }
+  bool is_service(const NodeId& store) const { return services_.contains(store); }
+  // These two leave out the nodes that may belong to another installation by now.
+  std::vector<std::string> endpoints_to_dial(const PeerConfig& node) const;
+  std::map<NodeId, std::string> stores_to_greet(const PeerConfig& node) const;
+
   void update(const NodeId& self, const Membership& membership, const SharedSettings& settings);
   void write(WriteBatch& batch) const;
 
  private:
   std::vector<std::string> endpoints_;
   std::map<NodeId, std::string> stores_;  // The last known endpoint of each store.
+  std::set<NodeId> services_;             // A subset of the stores.
 };
 
 }  // namespace headrace

@@ -58,7 +58,10 @@ StoreEngine::StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& 
 Result<void> StoreEngine::open(const Snapshot& store) {
   peers_ = RememberedPeers::read(store);
   if (!node_.config.is_replica_set) {  // A set finds the cluster through its hosts.
-    for (const auto& [id, endpoint] : peers_.stores()) node_.membership.look_for(id, endpoint);
+    for (const auto& [id, endpoint] : peers_.stores_to_greet(node_.config))
+      node_.membership.look_for(id, endpoint);
+    for (const auto& [id, endpoint] : peers_.stores())
+      node_.installation.remember(id, endpoint, peers_.is_service(id));
   }
   queues_.subscribe();
   return settings_.open(store)

@@ -130,6 +130,7 @@ class Peer final : private NodePort {
   // --- What it knows.
   bool ready() const { return node_.membership.ready() || is_superseded(); }
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
+  const Installation& installation() const { return node_.installation; }
   std::size_t live_leaves() const { return node_.membership.leaves().live(); }
   std::vector<Member> members(const Now& now) const;  // This node, the other members, and then the leaves.
   void metrics(MetricList& out) const;  // of the whole node

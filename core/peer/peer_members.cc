@@ -40,6 +40,7 @@ void Peer::follow_membership() {
       follow(*restart);
     } else if (const auto* moved = std::get_if<MemberMoved>(&output)) {
       node_.members_changed = true;
+      node_.installation.on_member(moved->id);
       if (engine_ && !node_.membership.is_leaf(moved->id)) engine_->remember_peers();
       reach(moved->id, true);
     } else if (const auto* dial = std::get_if<DialStore>(&output)) {
@@ -91,6 +92,7 @@ void Peer::follow(const MemberChanged& change) {
   // A leaf can come and be forgotten within one turn, if the table of leaves is full.
   if (liveness == Liveness::kUp && node_.membership.find(id) == nullptr) return;
   if (liveness == Liveness::kUp) {
+    node_.installation.on_member(id);
     reach(id);
     revocations_.on_met(id);
     const auto& about = node_.membership.find(id)->about();
@@ -128,6 +130,7 @@ void Peer::follow(const MemberRestarted& restart) {
   if (engine_) engine_->on_restarted(restart);
   router_.payloads().forget(Bytes(restart.id.raw()));  // the next life numbers them anew
   if (!node_.is_live(restart.id)) return;
+  node_.installation.on_member(restart.id);
   reach(restart.id);
   revocations_.on_met(restart.id);
   router_.on_reachable(restart.id);

@@ -9,6 +9,7 @@ namespace {
 constexpr std::string_view kMagic = "HRB";
 constexpr std::uint64_t kVersion = 1;
 constexpr std::size_t kFields = 7;
+constexpr std::size_t kLoopbackFields = 4;
 constexpr std::size_t kBeaconFieldsMax = 64;  // newer versions append
 constexpr std::size_t kKeyBytes = 32;
 
@@ -16,7 +17,7 @@ constexpr std::size_t kKeyBytes = 32;
 
 void encode(Bytes& out, const BeaconPacket& packet) {
   Writer(out)
-      .array(packet.user ? kFields + 1 : kFields)
+      .array(packet.user ? kFields + kLoopbackFields : kFields)
       .text(kMagic)
       .u64(kVersion)
       .u64(packet.cluster)
@@ -24,7 +25,9 @@ void encode(Bytes& out, const BeaconPacket& packet) {
       .bin(packet.key)
       .text(packet.host)
       .u64(packet.port);
-  if (packet.user) Writer(out).u64(*packet.user);
+  if (!packet.user) return;
+  const auto [has_store, is_service, is_apart] = packet.standing;
+  Writer(out).u64(*packet.user).boolean(has_store).boolean(is_service).boolean(is_apart);
 }
 
 std::optional<BeaconPacket> decode_beacon(BytesView bytes) {
@@ -39,7 +42,12 @@ std::optional<BeaconPacket> decode_beacon(BytesView bytes) {
   packet.host = in.text(kHostBytes);
   packet.port = static_cast<std::uint16_t>(in.u64(UINT16_MAX));
   if (fields > kFields) packet.user = in.u64();
-  for (auto i = kFields + 1; i < fields && in.ok(); ++i) in.skip();
+  std::size_t read = kFields + 1;
+  if (fields >= kFields + kLoopbackFields) {
+    packet.standing = {in.boolean(), in.boolean(), in.boolean()};
+    read = kFields + kLoopbackFields;
+  }
+  for (; read < fields && in.ok(); ++read) in.skip();
   const bool whole = in.ok() && in.at_end();
   if (!whole || packet.key.size() != kKeyBytes || packet.node.is_zero() || packet.port == 0) {
     return {};

@@ -15,6 +15,15 @@ namespace headrace::wire {
 // The most that is sent or looked at.
 inline constexpr std::size_t kBeaconBytes = 512;
 
+// What decides whether two nodes on loopback may meet. See core/context/installation.h.
+struct Standing {
+  bool has_store = false;
+  bool is_service = false;
+  bool is_apart = false;
+
+  bool operator==(const Standing&) const = default;
+};
+
 struct BeaconPacket {
   std::uint64_t cluster = 0;  // cluster_hash of the name
   NodeId node;
@@ -23,6 +32,7 @@ struct BeaconPacket {
   std::uint16_t port = 0;  // of the control endpoint
   // Whose node it is, as the machine numbers its users. Only over loopback.
   std::optional<std::uint64_t> user{};
+  Standing standing{};  // Sent only together with `user`.
 };
 
 void encode(Bytes& out, const BeaconPacket& packet);

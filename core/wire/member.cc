@@ -38,18 +38,20 @@ std::uint64_t version(Reader& in) { return in.u64(limits::kAdvertVersions); }
 
 void put(Writer& out, const Description& about) {
   const bool anywhere = !about.hosts.empty() || about.loopback != 0;
-  out.array(about.generation ? 11 : anywhere ? 10 : 8);
+  const std::size_t count = about.is_service ? 13 : about.generation ? 11 : anywhere ? 10 : 8;
+  out.array(count);
   out.text(about.name).text(about.control_endpoint).text(about.data_endpoint);
   out.map(about.tags.size());
   for (const auto& [key, value] : about.tags) out.text(key).text(value);
   out.boolean(about.has_store).boolean(about.reopened);
   // A program that reads no version in the frame's head refuses the Hello because of this range.
   out.u64(kProtocolVersion).u64(kProtocolVersion);
-  if (!anywhere && !about.generation) return;
+  if (count == 8) return;
   out.array(about.hosts.size());
   for (const auto& host : about.hosts) out.text(host);
   out.u64(about.loopback);
-  if (about.generation) out.u64(*about.generation);
+  if (count >= 11) out.u64(about.generation.value_or(0));
+  if (count >= 13) out.boolean(about.generation.has_value()).boolean(about.is_service);
 }
 
 void get(Reader& in, std::map<std::string, std::string>& tags) {
@@ -86,6 +88,11 @@ void get(Reader& in, Description& about) {
   if (count >= 11) {
     about.generation = in.u64(limits::kIncarnations);
     read = 11;
+  }
+  if (count >= 13) {
+    if (const bool has_generation = in.boolean(); !has_generation) about.generation.reset();
+    about.is_service = in.boolean();
+    read = 13;
   }
   for (; read < count && in.ok(); ++read) in.skip();
 }

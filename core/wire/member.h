@@ -42,6 +42,7 @@ struct Description {
   std::uint64_t loopback = 0;
   // Of its store. None: it has no store, or it is a copy that is still held.
   std::optional<std::uint64_t> generation{};
+  bool is_service = false;  // See core/context/installation.h.
 
   bool operator==(const Description&) const = default;
 };

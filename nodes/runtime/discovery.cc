@@ -28,6 +28,9 @@ constexpr Millis kDeafFor{100};
 constexpr Millis kPauseForEach{10};
 constexpr Millis kPauseMost{500};
 constexpr std::size_t kOtherClusters = 16;
+constexpr std::size_t kIgnoredStores = 64;
+// A store that is just joining through a seed has become a member by then.
+constexpr Millis kReportIgnoredAfter{3'000};
 
 }  // namespace
 
@@ -44,6 +47,7 @@ void Discovery::start(MonoTime now) {
 
 void Discovery::stop() {
   beacons_.clear();
+  ignored_.clear();
   say_at_ = look_at_ = kNever;
 }
 
@@ -66,7 +70,9 @@ void Discovery::say(MonoTime now, std::size_t live) {
   if (beacons_.empty()) open_beacon(now);
   if (beacons_.empty()) return;
   Bytes packet;
-  encode(packet, options_.self);
+  auto self = options_.self;
+  if (hooks_.standing) self.standing = hooks_.standing();
+  encode(packet, self);
   for (auto& beacon : beacons_) beacon.send(packet);
   const Nanos base = ++said_ < kFirst ? kFirstEvery : kEvery;
   const Nanos every = std::max<Nanos>(base, kEveryForEach * live);
@@ -127,8 +133,29 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
     ++stats_.malformed;
     return;
   }
+  if (hooks_.may_greet && !hooks_.may_greet(packet->node, packet->standing)) return ignore(*packet, at);
   ++stats_.heard;
   hooks_.heard(packet->node, at);
+}
+
+void Discovery::ignore(const wire::BeaconPacket& packet, const transport::Endpoint& at) {
+  ++stats_.others;
+  if (!packet.standing.has_store || ignored_.size() == kIgnoredStores) return;
+  const IgnoredStore store{at, packet.standing, filled_ + kReportIgnoredAfter};
+  // The other store may be new, and then learns of this store at once.
+  if (hooks_.standing().has_store && ignored_.emplace(packet.node, store).second) say_at_ = filled_;
+}
+
+void Discovery::report_ignored(MonoTime now) {
+  for (auto& [id, store] : ignored_) {
+    if (store.report_at > now) continue;
+    store.report_at = kNever;
+    if (hooks_.may_greet(id, store.standing)) continue;
+    hooks_.note(LogCode::warning("member.store_ignored"),
+                "ignoring the store at " + store.at.text() +
+                    ", which belongs to another installation; to share jobs and events with that "
+                    "store, start this store with --join " + store.at.text() + " (Python: join=)");
+  }
 }
 
 // The nodes of this machine have answered the first beacons by now.
@@ -159,11 +186,13 @@ void Discovery::tick(MonoTime now, std::size_t live) {
   const bool listens = deaf_until_ ? now >= *deaf_until_ : std::exchange(ready_, false);
   if (!beacons_.empty() && listens) listen(now, live);
   warn_if_alone();
+  report_ignored(now);
 }
 
 MonoTime Discovery::next() const {
   auto next = std::min({knocker_.next(), say_at_, beacons_.empty() ? kNever : look_at_});
   if (!beacons_.empty() && deaf_until_) next = std::min(next, *deaf_until_);
+  for (const auto& [id, store] : ignored_) next = std::min(next, store.report_at);
   return next;
 }
 
@@ -178,7 +207,7 @@ void Discovery::metrics(MetricList& out) const {
   out.counter("headrace_beacons_received_total", stats_.heard,
               "Beacons received from other nodes of this cluster.");
   out.counter("headrace_beacons_ignored_total", stats_.others,
-              "Beacons of other clusters or other users.");
+              "Beacons of other clusters, users or installations.");
   out.counter("headrace_beacons_malformed_total", stats_.malformed,
               "Datagrams on the beacon port that were not valid beacons.");
   transport::BeaconStats{}.metrics(out);  // A node without a beacon reports zeros.

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -42,11 +43,14 @@ struct DiscoveryHooks {
   std::function<void(const transport::Endpoint& at)> other_cluster{};
   // Whether this node has met another node with a store, and so has a cluster of its own.
   std::function<bool()> has_met_store{};
+  // These two ask the node's Installation. Without them, the node greets every node that it hears.
+  std::function<wire::Standing()> standing{};
+  std::function<bool(const NodeId& node, const wire::Standing& standing)> may_greet{};
 };
 
 struct DiscoveryStats {
   std::uint64_t malformed = 0;  // no beacons, or saying what can't be
-  std::uint64_t others = 0;     // of other clusters, or over loopback of other users
+  std::uint64_t others = 0;     // of other clusters, or over loopback of other users and installations
   std::uint64_t heard = 0;      // of this one, but for its own
 };
 
@@ -76,6 +80,14 @@ class Discovery final {
   void listen(MonoTime now, std::size_t live);
   void take(const transport::Beacon::Datagram& datagram, const transport::Beacon& beacon);
   void warn_if_alone();
+  void ignore(const wire::BeaconPacket& packet, const transport::Endpoint& at);
+  void report_ignored(MonoTime now);
+
+  struct IgnoredStore {
+    transport::Endpoint at;
+    wire::Standing standing;
+    MonoTime report_at;  // kNever once the store has been reported.
+  };
 
   const DiscoveryOptions options_;
   const DiscoveryHooks hooks_;
@@ -93,6 +105,7 @@ class Discovery final {
   bool ready_ = false;
   std::optional<MonoTime> deaf_until_;
   std::set<std::uint64_t> other_clusters_;
+  std::map<NodeId, IgnoredStore> ignored_;
   DiscoveryStats stats_;
 };
 

@@ -101,6 +101,11 @@ DiscoveryHooks Loop::discovery_hooks() {
             return !peer_ || std::ranges::any_of(peer_->members(now_), [this](const Member& one) {
               return one.has_store && one.id != parts_.setup.identity.id;
             });
+          },
+          // While the store is being reopened, the node meets nobody.
+          [this] { return peer_ ? peer_->installation().standing() : wire::Standing{.is_apart = true}; },
+          [this](const NodeId& node, const wire::Standing& standing) {
+            return !peer_ || peer_->installation().may_greet(node, standing);
           }};
 }
 
@@ -153,6 +158,8 @@ PeerConfig Loop::peer_config(Incarnation incarnation) {
   config.moved = setup.options.moved;
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
+  config.is_service = setup.internal.is_service;
+  if (setup.keeps_installations_apart) config.open_endpoint = default_endpoint().text();
   config.other_metrics = [this](MetricList& out) { metrics(out); };
   config.other_progress = [this](call::ProgressReport& report) { parts_.board.report_progress(report); };
   const auto& security = setup.protection.security;
@@ -207,7 +214,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());
     snapshot = std::move(*taken);
-    if (!config.is_replica_set) config.remembered = RememberedPeers::read(*snapshot).endpoints();
+    if (!config.is_replica_set) config.remembered = RememberedPeers::read(*snapshot).endpoints_to_dial(config);
   }
   const auto& setup = parts_.setup;
   if (snapshot && era_ == 1 && setup.internal.service.load) {

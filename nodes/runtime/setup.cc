@@ -153,13 +153,21 @@ Result<void> check_reach(const NodeOptions& options, const transport::Endpoint& 
   return {};
 }
 
+constexpr std::string_view kTestBeacon = "test:";
+
+std::string_view beacon_variable() {
+  const char* named = std::getenv("HEADRACE_BEACON");
+  return named != nullptr ? named : "";
+}
+
+bool is_in_test() { return beacon_variable().starts_with(kTestBeacon); }
+
 // A node that listens elsewhere was given its place by hand, and so are those that join it.
 Result<std::uint16_t> beacon_port(const NodeOptions& options, const transport::Endpoint& listen) {
   if (!options.beacon || !(options.lan || listen.is_loopback())) return std::uint16_t{0};
   if (options.beacon_port != 0) return options.beacon_port;
-  const char* named = std::getenv("HEADRACE_BEACON");
-  const std::string_view text = named != nullptr ? named : "";
-  if (text.empty()) return transport::kBeaconPort;
+  const auto text = beacon_variable().substr(is_in_test() ? kTestBeacon.size() : 0);
+  if (beacon_variable().empty()) return transport::kBeaconPort;
   if (text == "off") return std::uint16_t{0};
   std::uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
@@ -234,12 +242,33 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   Setup setup;
   setup.protection = std::move(*protection);
   setup.beacon_port = *beacon;
+  setup.keeps_installations_apart =
+      *beacon != 0 && !options.lan && options.cluster == NodeOptions{}.cluster && !is_in_test();
   setup.cluster = wire::cluster_hash(options.cluster);
   setup.listen = std::move(*listen);
   setup.replica_listen = std::move(*replica_listen);
   setup.options = std::move(options);
   setup.internal = std::move(internal);
   return setup;
+}
+
+transport::Endpoint default_endpoint() { return {"127.0.0.1", transport::kDefaultPort}; }
+
+void confine_to_test(NodeOptions& options) {
+  if (!is_in_test()) return;
+  options.beacon_port = 0;
+  if (options.leaf || !std::exchange(options.lan, false)) return;
+  for (std::string* address : {&options.listen, &options.replica_listen}) {
+    const auto given = transport::parse_address(*address);
+    if (!address->empty() && given) *address = transport::Endpoint{"127.0.0.1", given->port}.text();
+  }
+  const auto is_remote = [](const std::string& address) {
+    const auto node = transport::parse_address(address);
+    return node && !node->is_loopback();
+  };
+  complete_peers(options);
+  std::erase_if(options.join, is_remote);
+  if (!is_node_name(options.owner) && is_remote(options.owner)) options.owner.clear();
 }
 
 Result<void> check_node_name(std::string_view name) { return check_word("the name", name); }

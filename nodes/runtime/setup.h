@@ -42,6 +42,7 @@ struct InternalOptions {
   bool logs_abandoned_jobs = false;  // Otherwise the program reports abandoned_jobs() itself.
   bool is_beside_daemon = false;     // The node prefers the ports that a daemon's firewall admits.
   bool logs_opened_store = true;     // Otherwise the program logs opened_store() itself.
+  bool is_service = false;           // See core/context/installation.h.
 };
 
 // As Node::open, for those programs.
@@ -73,6 +74,7 @@ struct Setup {
   wire::Description place;     // where others reached it at its start, see place_of()
   std::uint64_t cluster = 0;      // wire::cluster_hash
   std::uint16_t beacon_port = 0;  // 0: none
+  bool keeps_installations_apart = false;  // See core/context/installation.h.
   Protection protection;
   bool is_new_store = false;
   std::optional<Note> opened_store;
@@ -83,6 +85,13 @@ struct Setup {
 // Checks `options` and fills in what needs no store and no socket. kInvalid, kForbidden, naming the
 // value and the way out.
 Result<Setup> make_setup(NodeOptions options, InternalOptions internal);
+
+// Where commands and clients look for a node unless they name one.
+transport::Endpoint default_endpoint();
+
+// The pytest fixture sets $HEADRACE_BEACON to "test:PORT". Every node then discovers only the nodes
+// on that port, and a node with `lan` stays on loopback.
+void confine_to_test(NodeOptions& options);
 
 // kInvalid unless a node may have this name.
 Result<void> check_node_name(std::string_view name);

@@ -20,6 +20,7 @@ __all__ = [
     "_take_next_mark",
     "_track_programs",
     "_is_sending",
+    "_open_service",
     "_open_supervised",
     "_start_heartbeat",
     "_write_or_drop",
@@ -55,6 +56,9 @@ def _check_may_consume(node: Node, topic: str, /) -> None:
 
 def _hide_urls_in_process_list() -> None:
     """Overwrites the URLs in the arguments that `ps` shows. `sys.argv` keeps them."""
+
+# Opens the store of `headrace worker --data`. See core/context/installation.h.
+def _open_service(node_class: type[Node], keywords: dict[str, Any], /) -> Node: ...
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

@@ -28,6 +28,15 @@ namespace {
 
 // Carries the supervisor past the constructor of Node, which has no argument for it.
 thread_local std::optional<runtime::Supervisor> next_supervisor;
+thread_local bool next_is_service = false;
+
+py::object open_service(const py::object& node_class, const py::dict& keywords) {
+  next_is_service = true;
+  PyObject* const node = PyObject_Call(node_class.ptr(), py::tuple().ptr(), keywords.ptr());
+  next_is_service = false;
+  if (node == nullptr) throw py::error_already_set();
+  return py::reinterpret_steal<py::object>(node);
+}
 
 py::object open_supervised(const py::object& node_class, const py::dict& keywords, int socket,
                            const std::string& key, const py::object& drain,
@@ -67,9 +76,12 @@ void start_heartbeat(int socket, const py::object& node) {
 
 std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next_supervisor, {}); }
 
+bool take_is_service() { return std::exchange(next_is_service, false); }
+
 void bind_supervised_node(py::module_& module) {
   bind_job_programs(module);
   module.def("_open_supervised", open_supervised);
+  module.def("_open_service", open_service);
   module.def("_start_heartbeat", start_heartbeat);
   module.def("_is_sending", [](const NodeObject& object) {
     const Node& node = object.node->get();

@@ -11,6 +11,8 @@ namespace headrace::python {
 
 // Returns the supervisor of the node that the calling thread is opening, if that node has one.
 std::optional<runtime::Supervisor> take_supervisor();
+// Whether the node that this thread is opening is the store of `headrace worker --data`.
+bool take_is_service();
 
 void bind_supervised_node(pybind11::module_& module);
 

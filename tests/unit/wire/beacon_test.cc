@@ -27,6 +27,13 @@ TEST_CASE("a beacon is read as it was written") {
   CHECK(read->port == 7420);
 }
 
+TEST_CASE("a beacon on loopback states its sender's standing") {
+  auto local = packet();
+  local.user = 1000;
+  local.standing = {GENERATE(false, true), GENERATE(false, true), GENERATE(false, true)};
+  CHECK(decode_beacon(encoded(local)).value().standing == local.standing);
+}
+
 TEST_CASE("a beacon cut short anywhere, or with something behind it, is none") {
   const auto whole = encoded(packet());
   for (std::size_t size = 0; size < whole.size(); ++size) {
@@ -73,7 +80,7 @@ TEST_CASE("a datagram larger than a beacon is not looked at") {
   auto whole = packet();
   whole.user = 1000;
   Bytes large = encoded(whole);
-  large[0] = static_cast<char>(0x99);  // one field more
+  large[0] = static_cast<char>(0x9c);  // one field more
   Bytes field;
   const auto room = kBeaconBytes - large.size();
   Writer(field).bin(Bytes(room - 3, 'x'));

@@ -166,8 +166,10 @@ Result<void> check_authority(const NodePlan& plan) {
 }
 
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
-  const runtime::InternalOptions internal{
-      .service = std::move(service), .log = plan.log, .logs_opened_store = false};
+  const runtime::InternalOptions internal{.service = std::move(service),
+                                          .log = plan.log,
+                                          .logs_opened_store = false,
+                                          .is_service = true};
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
   if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;
