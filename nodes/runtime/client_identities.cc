@@ -21,11 +21,6 @@ IdentityPtr ClientIdentities::meet_user(uid_t user, bool admitted) const {
   const auto code = LogCode::warning("security.other_user");
   if (!admitted) {
     note_(code, "refusing the user " + name + "; to admit that user, pass --allow-user " + name);
-  } else if (!is_private_) {
-    note_(code, "the user " + name +
-                    " of this machine is using this node; to keep other users out, pass --private, "
-                    "or --allow-user " +
-                    name + " to admit only that user (Python: private=True, allow_users=[...])");
   }
   return identity_of_other_user(name, admitted);
 }

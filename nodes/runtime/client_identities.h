@@ -15,16 +15,15 @@ namespace headrace::runtime {
 
 class ClientIdentities final {
  public:
-  ClientIdentities(bool is_private, Log note) : is_private_(is_private), note_(std::move(note)) {}
+  explicit ClientIdentities(Log note) : note_(std::move(note)) {}
 
   // Null for a client of a plain node that belongs to no other user of this machine. Logs each
-  // other user once, also if the frame is a node's.
+  // refused user once, also if the frame is a node's.
   const IdentityPtr& of(const transport::Origin& origin);
 
  private:
   IdentityPtr meet_user(uid_t user, bool admitted) const;
 
-  const bool is_private_;
   const Log note_;
   const IdentityPtr none_;
   std::map<const trust::Certificate*, IdentityPtr> certified_;

@@ -30,7 +30,7 @@ Loop::Loop(LoopParts parts)
       inbox_([this] { parts_.transport.wake(); }),
       network_(parts_.transport, parts_.setup.place, parts_.note),
       discovery_(discovery_options(parts_), discovery_hooks(), new_seed()),
-      identities_(!parts_.setup.protection.security.admitted_users.empty(), parts_.note),
+      identities_(parts_.note),
       calls_(parts_.done),
       jobs_(parts_.setup.identity.id, now_, peer_, calls_),
       events_({parts_.plane, parts_.durables, parts_.callbacks, parts_.note,

@@ -1,3 +1,4 @@
+#include "core/context/owner_name.h"
 #include "nodes/runtime/runtime.h"
 
 #include <poll.h>
@@ -64,6 +65,7 @@ Runtime::Runtime(Setup setup)
 
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {
   transport::fill_standard_streams();
+  confine_to_test(options);
   const auto seed = internal.set || internal.supervisor ? FollowedSeed{} : follow_secure_seed(options);
   internal.is_beside_daemon |= seed.is_beside_daemon;
   auto setup = make_setup(std::move(options), std::move(internal));
@@ -181,9 +183,14 @@ void Runtime::describe_opened_store() {
   if (setup_.internal.logs_opened_store) log()(setup_.opened_store->code, setup_.opened_store->text);
 }
 
-// Beacons on loopback and beacons on the LAN do not reach each other.
+// Beacons on loopback and beacons on the LAN do not reach each other. A node that may be apart
+// (core/context/installation.h) neither passes on nor adopts users through discovery.
 transport::PrivateNode Runtime::as_private_node() const {
-  const std::uint64_t port = setup_.beacon_port;
+  const auto& options = setup_.options;
+  const bool names_owner_by_address = !options.owner.empty() && !is_node_name(options.owner);
+  const bool may_be_apart = setup_.internal.is_service ? setup_.listen != default_endpoint()
+                                                       : !options.join.empty() || names_owner_by_address;
+  const std::uint64_t port = setup_.keeps_installations_apart && may_be_apart ? 0 : setup_.beacon_port;
   return {setup_.cluster, port == 0 ? 0 : 2 * port + (setup_.options.lan ? 1U : 0U),
           transport_ ? transport_->control_endpoint() : transport::Endpoint{}};
 }
@@ -191,9 +198,8 @@ transport::PrivateNode Runtime::as_private_node() const {
 // The node of a replica set admits the same users as its host.
 void Runtime::adopt_admitted_users() {
   auto& security = setup_.protection.security;
-  if (trust::listens_securely(security.mode) || !security.admitted_users.empty() || setup_.internal.set ||
-      setup_.options.leaf)
-    return;
+  const bool has_chosen = setup_.options.is_private || !setup_.options.allow_users.empty();
+  if (trust::listens_securely(security.mode) || has_chosen || setup_.internal.set || setup_.options.leaf) return;
   auto seeds = setup_.options.join;
   if (!setup_.options.owner.empty()) seeds.push_back(setup_.options.owner);
   auto adopted = adopt_users(as_private_node(), seeds);
@@ -202,8 +208,8 @@ void Runtime::adopt_admitted_users() {
   std::vector<std::string> ids;
   for (const auto user : security.admitted_users) ids.push_back(std::to_string(user));
   log()(LogCode::info("security.users_adopted"),
-        "like the private node at " + adopted->node + ", this node admits only root and the users with these IDs: " +
-            join_texts(ids) + "; --allow-user chooses other users");
+        "like the node at " + adopted->node + ", this node admits root and the users with these IDs: " +
+            join_texts(ids) + "; --private or --allow-user chooses other users");
 }
 
 Result<void> Runtime::open_sockets() {
@@ -221,7 +227,7 @@ Result<void> Runtime::open_sockets() {
     if (port == setup_.listen.port || transport.error().code != Code::kInUse) return fail(transport.error());
   }
   const auto& security = setup_.protection.security;
-  if (!security.admitted_users.empty() && !trust::listens_securely(security.mode))
+  if (security.admitted_users.size() > 1 && !trust::listens_securely(security.mode))
     private_name_.emplace(as_private_node());
   if (setup_.options.leaf) {
     setup_.place.loopback = transport::loopback_id();

@@ -38,6 +38,18 @@ std::vector<uid_t> users_of_private_node(const transport::PrivateNode& node, uid
   return greeting->admitted_users;
 }
 
+// Every node admits root, including the nodes that admit nobody else and so hold no name.
+std::optional<AdoptedUsers> adopt_user_of_seed(const std::vector<std::string>& seeds) {
+  for (const auto& text : seeds) {
+    auto seed = transport::Endpoint::parse(text);
+    if (!seed) continue;
+    if (!seed->is_numeric() && seed->is_loopback()) seed->host = "127.0.0.1";
+    const auto owner = seed->is_numeric() ? transport::listener_at(*seed) : std::nullopt;
+    if (owner.value_or(0) != 0) return AdoptedUsers{text, {0, *owner}};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<AdoptedUsers> adopt_users(const transport::PrivateNode& self,
@@ -52,13 +64,13 @@ std::optional<AdoptedUsers> adopt_users(const transport::PrivateNode& self,
     if (!owner || !(is_heard || is_among_seeds(node.endpoint, *owner, seeds))) continue;
     if (!asked.emplace(*owner, node.endpoint.port).second) continue;
     auto users = users_of_private_node(node, *owner);
-    if (users.empty()) continue;
     std::erase(users, ::geteuid());
+    if (users.empty()) continue;
     users.resize(std::min(users.size(), limits::kAllowedUsers + 1));
     users.insert(users.begin(), ::geteuid());
     return AdoptedUsers{node.endpoint.text(), std::move(users)};
   }
-  return std::nullopt;
+  return ::geteuid() == 0 ? adopt_user_of_seed(seeds) : std::nullopt;
 }
 
 }  // namespace headrace::runtime

@@ -1,5 +1,5 @@
-// A plain node that joins a private node would pass on the calls of every user of the machine. So a
-// node without a choice of its own admits the same users as that node.
+// The members of a cluster must admit each other. So a plain node without a choice of its own admits
+// the same users as a node that it joins.
 //
 // Any thread. adopt_users() blocks only if there is such a node, and then for about a second at most.
 #pragma once
@@ -20,7 +20,7 @@ struct AdoptedUsers {
 };
 
 // `self` describes the node that starts, apart from its endpoint. It will join the private nodes at
-// `seeds`, and those of its own user whose beacons it hears.
+// `seeds`, and those of its own user whose beacons it hears. Empty if those admit no other user.
 std::optional<AdoptedUsers> adopt_users(const transport::PrivateNode& self,
                                         const std::vector<std::string>& seeds);
 

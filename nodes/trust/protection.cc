@@ -102,8 +102,9 @@ Result<void> check_may_be_node(const Protection& protection, bool is_leaf) {
                                     trust::how_to_pair_again());
 }
 
-Result<std::vector<uid_t>> admitted_users(const NodeOptions& options) {
-  if (!options.is_private && options.allow_users.empty()) return std::vector<uid_t>();
+Result<std::vector<uid_t>> admitted_users(const NodeOptions& options, Mode mode) {
+  if (trust::listens_securely(mode) && !options.is_private && options.allow_users.empty())
+    return std::vector<uid_t>();
   if (options.allow_users.size() > limits::kAllowedUsers) {
     return fail(Code::kInvalid, "at most " + std::to_string(limits::kAllowedUsers) +
                                     " users can be allowed; give the others a credential");
@@ -186,7 +187,7 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
     protection->security.how_to_join = how_to_join(options);
     if (!options.data.empty()) warn_of_local_store(*protection, listen);
   }
-  auto users = admitted_users(options);
+  auto users = admitted_users(options, *mode);
   if (!users) return fail(users.error());
   protection->security.admitted_users = std::move(*users);
   warn_of_mode(*protection, listen);

@@ -17,8 +17,9 @@ void declare_link_security(Options& options, const char* group) {
 
 void declare_local_users(Options& options) {
   auto add = options.group("Security");
-  add("private", "Refuse the other users of this machine, except root.");
-  add("allow-user", texts_value("NAME"), "Like --private, but admit this user. May be repeated.");
+  add("private", "Do not admit the users that a joined node admits.");
+  add("allow-user", texts_value("NAME"),
+      "Admit this user of the machine besides your own user and root. May be repeated.");
 }
 
 Result<std::string> credential_path(const Options& options) {

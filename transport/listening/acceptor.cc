@@ -145,7 +145,8 @@ std::optional<Acceptor::Checked> Acceptor::check(wire::Lane lane, const RoutingI
                             ", whose role is " + std::string(role_name(certificate->role))
                       : "ignoring a node of the user with the ID " +
                             std::to_string(origin->other_user.value_or(0)) +
-                            "; to admit that user, pass --allow-user");
+                            "; to admit that user, pass --allow-user " +
+                            std::to_string(origin->other_user.value_or(0)));
   return std::nullopt;
 }
 

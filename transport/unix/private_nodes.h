@@ -1,6 +1,6 @@
-// How a starting node finds the private nodes of its machine at once, before it listens itself.
+// How a starting node finds the plain nodes of its machine that admit other users, before it listens.
 //
-// Each private node holds an abstract Unix socket, whose name describes the node. Like loopback,
+// Each such node holds an abstract Unix socket, whose name describes the node. Like loopback,
 // such names belong to one network namespace, and they end with the process. Any user can take any
 // name, so a name is only a reason to ask the node. docs/internals/protocol.md gives the format.
 //

@@ -96,9 +96,9 @@ class Node:
             the credential that `headrace pair` has stored. A node on loopback uses the latter only
             if a seed in `join` is secure, and then listens where that seed can reach it.
         migrate: Also connects to nodes that listen in plain text, during a rolling upgrade.
-        private: Makes a node that listens in plain text refuse the other users of this machine,
-            except root and `allow_users`.
-        allow_users: The names or numeric IDs of other users to admit. Implies `private`.
+        private: Keeps the node from admitting the users that a node admits which it joins.
+        allow_users: The names or numeric IDs of the users of this machine whom a node in plain
+            text admits, besides its own user and root. Implies `private`.
         replica_listen: A fixed endpoint for the replica set, while this node is its primary.
         unix_sockets: Uses Unix sockets instead of TCP for events and jobs, between plain nodes of
             one user and machine.

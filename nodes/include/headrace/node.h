@@ -97,7 +97,7 @@ struct NodeOptions {
   // data. Without this option, an address other than loopback needs a `credential`.
   bool insecure = false;
   // Listen on all interfaces and discover nodes on the local network. By default, a node discovers
-  // only the nodes of the same user on this machine.
+  // only the nodes of the same user on this machine, and a daemon only at the default address.
   bool lan = false;
   bool beacon = true;  // Discover the other nodes of the cluster with UDP beacons.
   // The UDP port for beacons. It must be the same on all nodes. 0: use $HEADRACE_BEACON (a port or
@@ -131,10 +131,10 @@ struct NodeOptions {
   // Also connect to nodes that listen in plain text, during a rolling upgrade. $HEADRACE_MIGRATE=1
   // has the same effect.
   bool migrate = false;
-  // Other users of this machine whom a plain node admits, by name or ID. Implies `is_private`.
+  // A plain node refuses all users of this machine but its own, root and these, given by name or ID.
+  // Implies `is_private`.
   std::vector<std::string> allow_users{};
-  // A plain node refuses all users of this machine but its own, root and `allow_users`. Without
-  // either option, a node admits the same users as a private node that it joins at its start.
+  // Without this option, a plain node also admits the users that a node admits which it joins.
   bool is_private = false;
 
   // The endpoint on which the node of a replica set listens while this node is the set's primary.

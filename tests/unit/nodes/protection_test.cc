@@ -140,12 +140,12 @@ TEST_CASE_METHOD(Machine, "a client uses any credential that it finds") {
   CHECK(outcome(protect_client({.insecure = true})) == "secure+migrate paired");
 }
 
-TEST_CASE_METHOD(Machine, "a private node admits its own user and at most 64 others") {
+TEST_CASE_METHOD(Machine, "a plain node admits its own user and at most 64 others") {
   using Users = std::vector<uid_t>;
   const auto users = [](const NodeOptions& options) {
     return protect_node(options, {"127.0.0.1", 0}).value().security.admitted_users;
   };
-  CHECK(users({}).empty());
+  CHECK(users({}) == Users{::geteuid()});
   CHECK(users({.is_private = true}) == Users{::geteuid()});
   CHECK(users({.allow_users = {"54321", "54321"}}) == Users{::geteuid(), 54'321});
   CHECK_THAT(on_loopback({.allow_users = {"no such user"}}), Contains("has no user"));

@@ -354,10 +354,8 @@ def _add_node_options(add: Callable[..., object]) -> None:
     add("--credential", type=_credential, metavar="FILE", help="Use this credential.")
     flag("--migrate", help="Also connect to plain-text nodes, during an upgrade.")
     flag("--insecure", help="Allow plain text on the network, with no authentication.")
-    flag(
-        "--private", help="Refuse the other users of this machine, except root. --data implies it."
-    )
-    repeated("--allow-user", metavar="NAME", help="Like --private, but admit this user.")
+    flag("--private", help="Do not admit the users that a joined node admits. --data implies it.")
+    repeated("--allow-user", metavar="NAME", help="Admit this user of the machine too.")
 
 
 def _count(most: int) -> Callable[[str], int]:
