@@ -63,8 +63,7 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
   if (const auto good = client::check_owner(options.owner); !good) raise(good.error());
   cooperate_with_gevent();
   options = take(client::with_default_node(std::move(options)));
-  const bool is_default = !named && options.endpoint == kDefaultEndpoint;
-  return std::make_shared<OpenClient>(std::move(options), is_default);
+  return std::make_shared<OpenClient>(std::move(options));
 }
 
 client::StoreList store_list_of(const py::object& node, const py::object& cluster) {

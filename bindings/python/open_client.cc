@@ -8,6 +8,7 @@
 #include "bindings/python/greenlets.h"
 #include "core/base/timers/shutdown.h"
 #include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/thread.h"
 
@@ -44,8 +45,12 @@ OpenClient::~OpenClient() {
 }
 
 void OpenClient::forget_parents_client() {
-  if (client_ && forks_ != forks()) new std::shared_ptr<Client>(std::move(client_));
+  if (!client_ || forks_ == forks()) return;
+  options_.cluster = client::connection_of(*client_)->cluster();
+  new std::shared_ptr<Client>(std::move(client_));
 }
+
+std::string OpenClient::endpoint() const { return client::address_text(options_.endpoint); }
 
 std::shared_ptr<Client> OpenClient::get() {
   if (!client_ || forks_ != forks()) {  // Other threads may run meanwhile.
@@ -56,7 +61,7 @@ std::shared_ptr<Client> OpenClient::get() {
   if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});
   forget_parents_client();
   if (client_) return client_;
-  client_ = std::make_shared<Client>(take(client::connect_on_demand(options_, is_default_)));
+  client_ = std::make_shared<Client>(take(client::connect_on_demand(options_)));
   client::connection_of(*client_)->set_log(log_for_client);
   forks_ = forks();
   std::erase_if(used_clients(), [](const auto& one) { return one.expired(); });

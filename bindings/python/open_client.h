@@ -15,16 +15,14 @@ namespace headrace::python {
 
 class OpenClient final : public Host, public std::enable_shared_from_this<OpenClient> {
  public:
-  // `is_default` says that the program has named no node.
-  OpenClient(ClientOptions options, bool is_default)
-      : options_(std::move(options)), is_default_(is_default) {}
+  explicit OpenClient(ClientOptions options) : options_(std::move(options)) {}
   ~OpenClient() override;
 
   // Does not wait for the node. Raises Closed after close(), or the error of a credential.
   std::shared_ptr<Client> get();
   std::shared_ptr<CallTarget> target() override;
   std::shared_ptr<Host> for_handles() override { return shared_from_this(); }
-  const std::string& endpoint() const { return options_.endpoint; }
+  std::string endpoint() const;
 
   // Waits up to `drain` for the answers to submitted jobs. Ctrl-C ends the wait, and is then the
   // current Python error.
@@ -37,8 +35,7 @@ class OpenClient final : public Host, public std::enable_shared_from_this<OpenCl
  private:
   void forget_parents_client();
 
-  const ClientOptions options_;
-  const bool is_default_;
+  ClientOptions options_;
   std::shared_ptr<Client> client_;
   unsigned forks_ = 0;  // The fork count when client_ was created.
   bool closed_ = false;

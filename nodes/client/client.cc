@@ -24,8 +24,7 @@ namespace {
 
 using client::malformed_answer;
 
-Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand,
-                                                            bool is_default = false) {
+Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand) {
   std::vector<NodeId> pins;
   auto nodes = client::endpoints_of(
       client::with_stores_of_worker(options, std::getenv("HEADRACE_STORES")), &pins);
@@ -36,7 +35,7 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
   for (const auto& warning : protection->warnings)  // A client has no log.
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
-      {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default,
+      {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, options.endpoint == kOwnEndpoint,
        options.owner, std::move(protection->revocations), std::move(pins),
        options.extend_timeout.value_or(options.timeout == ClientOptions{}.timeout)},
       std::move(protection->security));
@@ -69,8 +68,8 @@ Result<Client> Client::connect(ClientOptions options) {
   return Client(std::move(*connection));
 }
 
-Result<Client> client::connect_on_demand(const ClientOptions& options, bool is_default) {
-  auto connection = open_connection(options, true, is_default);
+Result<Client> client::connect_on_demand(const ClientOptions& options) {
+  auto connection = open_connection(options, true);
   if (!connection) return fail(connection.error());
   return Client(std::move(*connection));
 }

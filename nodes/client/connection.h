@@ -38,12 +38,12 @@ namespace headrace::client {
 
 struct Dialing {
   std::vector<transport::Endpoint> nodes;  // At least one, in the order of preference.
-  std::string cluster;  // Empty: any.
+  std::string cluster;  // Empty: that of the first node.
   Millis timeout;       // For the node's first answer.
   // open() does not wait for the node. Instead, a call that finds the client offline makes it dial,
   // and fails as soon as the dial does. Otherwise such a call waits for the node until its deadline.
   bool on_demand = false;
-  bool is_default = false;  // The program has named no node. See default_node.h.
+  bool is_default = false;  // The endpoint is kOwnEndpoint.
   std::string owner{};      // As ClientOptions::owner.
   // Null without a credential. The client adds what it learns from its nodes.
   std::shared_ptr<trust::Revocations> revocations{};
@@ -62,6 +62,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   // As the node said at open(). Empty for a connection on demand.
   const Greeting& greeting() const { return first_; }
+  // The cluster to which the client keeps, or empty. Takes no lock, so it works in a forked child.
+  const std::string& cluster() const { return has_reached_cluster_ ? reached_cluster_ : dialing_.cluster; }
   // The endpoint that is in use, or that was used last.
   const transport::Endpoint& node() const { return dialing_.nodes[at_]; }
 
@@ -129,7 +131,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<void> greet();
   Result<void> greet_any();
   Result<void> connect(const std::function<bool()>& give_up);
-  Result<void> check_cluster(const Greeting& node) const;
+  Result<void> check_node(const Greeting& node) const;
   Error nobody_there() const;
   Error silent_node() const;
   Error crowded_node() const;
@@ -177,6 +179,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::atomic<bool (*)(LogCode, const std::string&)> log_{nullptr};
   std::atomic<std::size_t> last_warning_{0};  // A hash of its text.
   Greeting first_;
+  std::string reached_cluster_;  // Set once, before the flag.
+  std::atomic<bool> has_reached_cluster_{false};
   // The endpoints that a pairing has saved for the credential, and their file, as open() read them.
   std::string saved_endpoints_, saved_in_;
   const unsigned forks_ = transport::forks();

@@ -129,10 +129,21 @@ Result<void> Connection::connect(const std::function<bool()>& give_up) {
   return fail(Code::kUnreachable, there.error().message);
 }
 
-Result<void> Connection::check_cluster(const Greeting& node) const {
+Result<void> Connection::check_node(const Greeting& node) const {
   if (at_ < dialing_.pins.size() && !dialing_.pins[at_].is_zero() && dialing_.pins[at_] != node.id)
     return fail(Code::kUnreachable, "another node has the address " + this->node().text() + " now");
-  if (dialing_.cluster.empty() || dialing_.cluster == node.cluster) return {};
+  // A secure link proves that the node belongs to the cluster of this client's credential.
+  const bool is_proven = security_.mode == trust::Mode::kSecure && security_.credential != nullptr;
+  if (dialing_.is_default && at_ == 0 && !is_proven) {
+    if (auto own = check_user_of_default_node(this->node(), node.admitted_users); !own) return own;
+  }
+  if (cluster().empty() || cluster() == node.cluster) return {};
+  if (dialing_.cluster.empty()) {
+    return fail(Code::kForbidden, "the node at " + this->node().text() +
+                                      " now belongs to cluster " + shown(node.cluster) +
+                                      ", but this client has used " + shown(cluster()) +
+                                      "; start a node of that cluster, or create a new client");
+  }
   return fail(Code::kForbidden, "the node at " + this->node().text() + " belongs to cluster '" +
                                     node.cluster + "', not '" + dialing_.cluster +
                                     "'; change the cluster name, or connect to another node");
@@ -161,7 +172,7 @@ Result<void> Connection::greet() {
     }
   }
   first_ = session_.node().greeting;
-  return check_cluster(first_);
+  return check_node(first_);
 }
 
 // The first search, before there is a thread.
@@ -173,7 +184,7 @@ Result<void> Connection::greet_any() {
       if (!*found) return fail(found->error());
       step([&](MonoTime now) { session_.move_to(now, **found, actions_); });
       first_ = session_.node().greeting;
-      return is_online() ? Result<void>() : fail(malformed_answer());
+      return is_online() ? check_node(first_) : fail(malformed_answer());
     }
     if (runtime::interrupted()) return fail(Code::kUnreachable, "the wait was interrupted");
     static_cast<void>(channel_.recv(runtime::kInterruptLook));
@@ -212,7 +223,6 @@ void Connection::dial_on_demand() {
     channel_.wake();  // A call that came during this dial gets a dial of its own.
     return end_unsent(there.error(), calls_before);
   }
-  if (dialing_.is_default) warn_of_another_users_node(node(), "node=");
   step([this](MonoTime now) { session_.on_dialled(now); });
 }
 

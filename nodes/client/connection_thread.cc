@@ -244,9 +244,21 @@ void Connection::complete_calls() {
 
 // Returns false if the client cannot use the node.
 bool Connection::go_online(const Greeting& greeting) {
-  if (auto ours = check_cluster(greeting); dialing_.on_demand && !ours) {
+  // open() checks the node that it has waited for.
+  const bool is_opening = !dialing_.on_demand && !has_reached_cluster_;
+  if (auto ours = is_opening ? Result<void>() : check_node(greeting); !ours) {
     end_unsent(ours.error());
+    if (has_reached_cluster_ && !has_fallbacks()) {
+      step([&](MonoTime now) {
+        session_.on_broken(now, actions_);
+        session_.on_refused(ours.error(), actions_);
+      });
+    }
     return false;
+  }
+  if (!has_reached_cluster_) {
+    reached_cluster_ = dialing_.cluster.empty() ? greeting.cluster : dialing_.cluster;
+    has_reached_cluster_ = true;
   }
   // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
   const auto told = transport::Endpoint::parse(greeting.data_endpoint);

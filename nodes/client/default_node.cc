@@ -1,5 +1,8 @@
 #include "nodes/client/default_node.h"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
@@ -33,7 +36,7 @@ void warn_of_unused_endpoints(const std::filesystem::path& path) {
 
 Result<ClientOptions> with_default_node(ClientOptions options) {
   if (options.endpoint != kUnnamedEndpoint) return options;
-  options.endpoint = kDefaultEndpoint;
+  options.endpoint = kOwnEndpoint;
   const auto path = runtime::saved_endpoints_path();
   if (!runtime::is_visible(path)) return options;
   const auto found = runtime::find_credential(options.credential);
@@ -78,15 +81,19 @@ std::string advice_for_default_address(const trust::Credential& credential) {
          "; to let its programs use that store, run `headrace pair --make-default`";
 }
 
-void warn_of_another_users_node(const transport::Endpoint& node, std::string_view option) {
-  static std::atomic<bool> warned{false};
+Result<void> check_user_of_default_node(const transport::Endpoint& node,
+                                        const std::vector<std::uint32_t>& admitted_users) {
   const auto owner = transport::listener_at(node);
-  if (!owner || transport::is_trusted_user(*owner)) return;
-  if (warned.exchange(true)) return;
-  const auto line = "headrace: warning: the node at " + node.text() + " belongs to user " +
-                    runtime::name_of_user(*owner) + "; name the node that you mean with " +
-                    std::string(option) + " or $HEADRACE_NODE\n";
-  std::fputs(line.c_str(), stderr);
+  if (!owner || transport::is_trusted_user(*owner)) return {};
+  const uid_t own = ::geteuid();
+  const bool is_admitted = own == 0 || std::ranges::count(admitted_users, own) > 0;
+  return fail(Code::kForbidden, "the node at the default address belongs to the user " +
+                                    runtime::name_of_user(*owner) + "; to use that node, " +
+                                    (is_admitted ? ""
+                                                 : "have it started with --allow-user " +
+                                                       runtime::name_of_user(own) + ", and ") +
+                                    "name it with --node " + node.text() +
+                                    " (Python: node=) or $HEADRACE_NODE");
 }
 
 }  // namespace headrace::client

@@ -1,8 +1,9 @@
 // The node of a program that names none. docs/reference/security.md has the rules.
 #pragma once
 
+#include <cstdint>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "core/trust/credential.h"
 #include "headrace/client.h"
@@ -10,7 +11,7 @@
 
 namespace headrace::client {
 
-// Replaces kUnnamedEndpoint by the saved endpoints, or else by kDefaultEndpoint. With saved
+// Replaces kUnnamedEndpoint by the saved endpoints, or else by kOwnEndpoint. With saved
 // endpoints, the result names its credential, and so accepts no plain node. Any thread. kInvalid.
 Result<ClientOptions> with_default_node(ClientOptions options);
 
@@ -18,8 +19,9 @@ Result<ClientOptions> with_default_node(ClientOptions options);
 // no store. Any thread.
 std::string advice_for_default_address(const trust::Credential& credential);
 
-// Warns on standard error if the program that listens at `node` belongs to another ordinary user.
-// A process warns only once. `option` is the flag or the argument that names a node. Any thread.
-void warn_of_another_users_node(const transport::Endpoint& node, std::string_view option);
+// kForbidden: the program that listens at `node` belongs to another ordinary user. `admitted_users`
+// is from that node's greeting. Any thread.
+Result<void> check_user_of_default_node(const transport::Endpoint& node,
+                                        const std::vector<std::uint32_t>& admitted_users);
 
 }  // namespace headrace::client

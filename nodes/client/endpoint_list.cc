@@ -18,9 +18,13 @@ std::string join_endpoints(std::span<const std::string> endpoints) {
   return list.erase(0, 1);
 }
 
+std::string address_text(const std::string& endpoint) {
+  return endpoint == kOwnEndpoint ? std::string(kDefaultEndpoint) : endpoint;
+}
+
 Result<std::vector<transport::Endpoint>> endpoints_of(const ClientOptions& options,
                                                       std::vector<NodeId>* pins) {
-  auto texts = transport::split_addresses(options.endpoint);
+  auto texts = transport::split_addresses(address_text(options.endpoint));
   texts.insert(texts.end(), options.fallbacks.begin(), options.fallbacks.end());
   if (texts.size() > limits::kClientEndpoints) {
     return fail(Code::kInvalid, "too many endpoints: " + std::to_string(texts.size()) +

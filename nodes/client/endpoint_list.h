@@ -23,6 +23,9 @@ Result<std::vector<transport::Endpoint>> endpoints_of(const ClientOptions& optio
 // as pinned addresses. If `options` name exactly those seeds, adds as many of the stores as fit.
 ClientOptions with_stores_of_worker(ClientOptions options, const char* variable);
 
+// Turns kOwnEndpoint into the address that it stands for.
+std::string address_text(const std::string& endpoint);
+
 // kInvalid: ClientOptions::owner is neither empty nor a possible name or ID.
 Result<void> check_owner(const std::string& owner);
 

@@ -93,15 +93,14 @@ void StoreList::save(const Node& leaf) {
 
 // The user has named the seeds, so a seed that answers decides which cluster the worker serves.
 Result<NodeOptions> StoreList::join(NodeOptions options) {
-  seeds_ = given_;
-  if (auto good = choose_default_node(seeds_, options); !good) return fail(good.error());
-  if (given_ == kUnnamedEndpoint && seeds_ == kDefaultEndpoint)
-    warn_of_another_users_node(transport::Endpoint::parse(seeds_).value(), "--node");
+  std::string endpoint = seeds_ = given_;
+  if (auto good = choose_default_node(endpoint, options); !good) return fail(good.error());
+  seeds_ = address_text(endpoint);
   const auto own = runtime::find_credential(options.credential);
   knows_other_store_ = seeds_ == kDefaultEndpoint && own && own->credential &&
                        !advice_for_default_address(*own->credential).empty();
   const auto began = runtime::mono_now();
-  auto named = ask_how_to_join(seeds_, options, [this](FollowedNode& node) { seed_ = node; });
+  auto named = ask_how_to_join(endpoint, options, [this](FollowedNode& node) { seed_ = node; });
   time_to_reach_ = std::chrono::ceil<Millis>(runtime::mono_now() - began);
   if (named || named.error().code != Code::kUnreachable) return named;
   const auto stores = load();

@@ -14,12 +14,10 @@ namespace headrace::cli {
 
 namespace {
 
-// False if saved endpoints replace the default address. Otherwise warns of another user's node.
-bool check_default_address(const Options& options) {
+// False if saved endpoints replace the default address.
+bool uses_default_address(const Options& options) {
   const auto link = client_options(options, std::string(kUnnamedEndpoint));
-  if (!link || link->endpoint != kDefaultEndpoint) return false;
-  client::warn_of_another_users_node(transport::Endpoint::parse(link->endpoint).value(), "--node");
-  return true;
+  return link && link->endpoint == kOwnEndpoint;
 }
 
 // Empty if `name` from --node is no member, or if no node answers at the default endpoint.
@@ -30,9 +28,9 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
   if (!options.given("node") || is_address) return "";
   const char* named = std::getenv("HEADRACE_NODE");
   const bool is_default = named == nullptr || *named == '\0';
-  const std::string usual(is_default ? kDefaultEndpoint : named);
+  const std::string usual(is_default ? kOwnEndpoint : named);
   // The roles that have saved endpoints may not list the members.
-  if (is_default && !check_default_address(options)) return "";
+  if (is_default && !uses_default_address(options)) return "";
   const auto member = reach_at(options, usual)
                           .and_then([](Client client) { return client.members(); })
                           .and_then([&](auto all) {
@@ -46,10 +44,7 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
 }  // namespace
 
 std::string node_to_reach(const Options& options) {
-  if (!options.names_node()) {
-    check_default_address(options);
-    return std::string(kUnnamedEndpoint);
-  }
+  if (!options.names_node()) return std::string(kUnnamedEndpoint);
   auto nodes = transport::split_addresses(options.text("node"));
   for (auto& node : nodes) {
     const auto member = endpoint_of_named_member(options, node);

@@ -140,7 +140,10 @@ Result<void> serve_console(const Options& options) {
   Result<Client> probe = fail(Code::kClosed, "not connected");
   auto connecting = transport::start_thread("hr-connect", [&] {
     session = open_console_session(options, *link_options, *timeout);
-    if (session) probe = client::connect_on_demand(*link_options, false);
+    if (!session) return;
+    auto probe_link = *link_options;
+    probe_link.cluster = session->client->cluster();
+    probe = client::connect_on_demand(probe_link);
   });
   if (!connecting) return fail(connecting.error());
   connecting->join();

@@ -43,7 +43,9 @@ Result<Session> NodeLink::check() {
 
   // The old client would redial only after some seconds, and would still report the old node.
   lock.unlock();
-  auto connected = Client::connect(with_first(options_, client::connection_of(probe_)->node()));
+  auto link = with_first(options_, client::connection_of(probe_)->node());
+  link.cluster = hello->cluster;
+  auto connected = Client::connect(std::move(link));
   lock.lock();
   if (closed_) return fail(lost({Code::kClosed, ""}));
   if (!connected) return fail(lost(connected.error()));
@@ -63,7 +65,7 @@ Error NodeLink::lost(const Error& why) {
   if (why.code == Code::kForbidden || why.reason == Reason::kOtherVersion || has_fallbacks)
     return why;
   return {Code::kUnreachable, "the console's node " + session_.client->node_name() + " at " +
-                                  options_.endpoint +
+                                  client::address_text(options_.endpoint) +
                                   " does not answer; check that node, or start the console again "
                                   "with --node and the address of another node"};
 }

@@ -110,7 +110,8 @@ Result<Greeting> KeyOwner::ask_who_takes_over(const NodeId& previous) const {
     ClientOptions link = link_;
     link.endpoint = node.text();
     link.fallbacks.clear();
-    answer = client::connect_on_demand(link, false).and_then([&](const Client& client) {
+    link.cluster = client::connection_of(*usual_)->cluster();
+    answer = client::connect_on_demand(link).and_then([&](const Client& client) {
       return greet(client, {.set = previous, .asks_for_stores = true}, link_.timeout);
     });
     if (!answer) continue;
@@ -135,7 +136,7 @@ Result<ClientPtr> KeyOwner::connect_to_owner(const NodeId& owner) const {
   if (owner.is_zero()) return not_found;
   ClientOptions link = link_;
   link.owner = owner.hex();
-  auto client = client::connect_on_demand(link, false);
+  auto client = client::connect_on_demand(link);
   const auto greeting =
       client.and_then([&](const Client& one) { return greet(one, {}, link.timeout); });
   if (!greeting || greeting->owner != owner) return not_found;

@@ -24,7 +24,7 @@ Result<std::unique_ptr<Token>> Token::open(TokenEntry entry, Cluster& cluster,
                                            Background& background) {
   ClientOptions link = cluster.link;
   link.credential = entry.credential;
-  auto client = client::connect_on_demand(link, false);
+  auto client = client::connect_on_demand(link);
   if (!client) return fail(client.error());
   return std::unique_ptr<Token>(
       new Token(std::move(entry), cluster, link, std::move(*client), background));
@@ -89,6 +89,8 @@ Result<Node> Token::open_leaf() {
         node.tags.clear();
       });
   if (!options) return fail(options.error());
+  // The leaf keeps to the cluster of the token's client.
+  if (const auto& reached = connection()->cluster(); !reached.empty()) options->cluster = reached;
   return runtime::open_node(std::move(*options), {.log = cluster_.log});
 }
 

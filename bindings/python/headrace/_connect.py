@@ -43,8 +43,8 @@ def connect(
         node: The node's address, in any form of docs/reference/formats.md. For failover, a list of
             up to 16 nodes of one cluster, or a comma-separated string. By default, `HEADRACE_NODE`,
             or else the endpoints that `headrace pair` has saved, or else `tcp://127.0.0.1:7420`.
-            If that address belongs to another ordinary user, the client warns on standard error.
-        cluster: The cluster that the node must belong to. By default, any cluster.
+            If that address belongs to another ordinary user, calls raise `Forbidden`.
+        cluster: The cluster that the node must belong to. By default, the first that is reached.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored.
         migrate: Lets a client with a credential use a node that listens in plain text, during a

@@ -48,7 +48,7 @@ struct ClientOptions;
 // These declarations are internal. The Python binding uses the functions.
 namespace client {
 class Connection;
-Result<Client> connect_on_demand(const ClientOptions& options, bool is_default);
+Result<Client> connect_on_demand(const ClientOptions& options);
 const std::shared_ptr<Connection>& connection_of(const Client& client);
 Subscription to_shared(ClientSubscription subscription);
 Result<ClientSubscription> listen(Client& client, std::string topic, const OnOptions& options, bool claims, Deadline deadline);
@@ -56,12 +56,14 @@ Result<ClientSubscription> listen(Client& client, std::string topic, const OnOpt
 
 // The endpoint on which `headrace node` listens by default.
 inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
-// Pass this endpoint to use the endpoints that `headrace pair` has saved, or else kDefaultEndpoint.
+// Stands for kDefaultEndpoint, but refuses a plain node that belongs to another ordinary user.
+inline constexpr std::string_view kOwnEndpoint = "tcp://127.0.0.1:7420/own";
+// Pass this endpoint to use the endpoints that `headrace pair` has saved, or else kOwnEndpoint.
 inline constexpr std::string_view kUnnamedEndpoint = "tcp://127.0.0.1:7420/";
 
 struct ClientOptions {  // How a Client finds its node and connects.
-  std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
-  std::string cluster{};                   // The cluster that the node must be in. Empty: any.
+  std::string endpoint{kOwnEndpoint};      // The node's endpoint, or a comma-separated list.
+  std::string cluster{};                   // The required cluster. Empty: that of the first node.
   Millis timeout{5000};                    // How long connect() waits for the node's first answer.
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
   // `headrace pair` has stored, if there is one. See docs/operations/security.md.
@@ -87,8 +89,7 @@ struct Listening {
   std::string host{};
   bool lan = false;                // The node's NodeOptions::lan.
   std::string security = "plain";  // As Member::security.
-  // The numeric IDs of the users that a private node admits, including the node's own user. Empty
-  // if the node is not private.
+  // The numeric IDs of the users that a plain node admits, including the node's own user.
   std::vector<std::uint32_t> admitted_users{};
 };
 
@@ -242,7 +243,7 @@ class Client {
                                              Millis timeout = Millis{5000});
 
  private:
-  friend Result<Client> client::connect_on_demand(const ClientOptions& options, bool is_default);
+  friend Result<Client> client::connect_on_demand(const ClientOptions& options);
   friend const std::shared_ptr<client::Connection>& client::connection_of(const Client& client);
   explicit Client(std::shared_ptr<client::Connection> connection);
   std::shared_ptr<client::Connection> connection_;

@@ -68,7 +68,7 @@ TEST_CASE("a node of another protocol version is refused at once, with the relea
   };
   const ClientOptions options{.endpoint = endpoints, .timeout = std::chrono::hours{1}};
   check(Client::connect(options).error());
-  auto lazy = client::connect_on_demand(options, false).value();
+  auto lazy = client::connect_on_demand(options).value();
   for (int i = 0; i < 2; ++i) check(lazy.members(options.timeout).error());
 }
 

@@ -22,13 +22,13 @@ TEST_CASE("a C++ program uses the saved endpoints if it asks for them") {
   const auto path = runtime::saved_endpoints_path();
   REQUIRE(runtime::make_private_folder(path.parent_path()));
   REQUIRE(runtime::create_private_file(path.parent_path() / "credential", credential_text(own)));
-  CHECK(with_default_node(unnamed).value().endpoint == kDefaultEndpoint);
+  CHECK(with_default_node(unnamed).value().endpoint == kOwnEndpoint);
 
   const std::vector saved{transport::Endpoint::parse(node.endpoint()).value()};
   REQUIRE(runtime::save_endpoints(path, own.certificate.key, saved));
   CHECK(Client::connect(unnamed).value().node() == node.id());
   CHECK(options_to_join(std::string(kUnnamedEndpoint), {}).value().join.front() == node.endpoint());
-  CHECK(with_default_node({}).value().endpoint == kDefaultEndpoint);
+  CHECK(with_default_node({}).value().endpoint == kOwnEndpoint);
   const headrace::test::Variable named("HEADRACE_NODE", "anvil");
   CHECK(with_default_node(unnamed).value().endpoint == "anvil");
 }

@@ -69,8 +69,7 @@ void warn_at_start(const Options& options, const Node& node, const Log& log) {
 
 void tell_default_node(const Node& node, const Log& log) {
   const auto chosen = client::with_default_node({.endpoint = std::string(kUnnamedEndpoint)});
-  if (!chosen || chosen->endpoint == kDefaultEndpoint ||
-      chosen->endpoint.starts_with(node.endpoint()))
+  if (!chosen || chosen->endpoint == kOwnEndpoint || chosen->endpoint.starts_with(node.endpoint()))
     return;
   log(LogCode::info("daemon.not_default"),
       "programs and commands on this machine use " + chosen->endpoint +
