@@ -226,7 +226,20 @@ struct Tick {
   static constexpr auto kType = "Tick.v1";
   int number = 0;
 };
+struct Gapped {
+  static constexpr auto kType = "Gapped.v1";
+  std::uint8_t small;
+  std::uint32_t large;
+};
 }  // namespace
+
+#if __has_builtin(__builtin_clear_padding)
+TEST_CASE("A channel does not send what the padding of a struct holds") {
+  Gapped value{};
+  std::memset(&value, 's', sizeof(value));
+  CHECK(Channel<Gapped>("t").durable(value).payload == Bytes("s\0\0\0ssss", 8));
+}
+#endif
 
 TEST_CASE("A durable event of another type becomes DEAD at once, and the log says why") {
   Slot<std::string> log;

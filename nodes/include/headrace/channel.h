@@ -131,6 +131,13 @@ class Channel {
                                       ParamSet>) {
       return send(Codec<T>::encode(value), BytesView());
     } else {
+      if constexpr (requires { Codec<T>::kSendsRawBytes; }) {
+        if (const Bytes& mask = packing::padding_mask<T>(); !mask.empty()) {
+          Bytes bytes(Codec<T>::encode(value));
+          for (std::size_t index = 0; index != sizeof(T); ++index) bytes[index] &= mask[index];
+          return send(type().no_params(), bytes);
+        }
+      }
       return send(type().no_params(), Codec<T>::encode(value));
     }
   }

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstring>
+#include <memory>
 #include <string>
 #include <type_traits>
 
@@ -26,12 +27,36 @@ concept ProtobufMessage = requires(T& message) {
   message.ParseFromArray("", 0);
 };
 
-// A trivially copyable struct travels as its bytes, including any padding. The struct must hold no
-// pointers, and all programs must agree on its layout. T::kType names the type.
+namespace packing {
+// Has 0 for the padding bits of T and 1 for its other bits. Empty if T has no padding, or if the
+// compiler cannot tell. Padding holds whatever the memory held before, which must not be sent.
+template <typename T>
+const Bytes& padding_mask() {
+  // The object is never destroyed, because the callbacks of a static Node can run during exit.
+  static const auto* const kMask = [] {
+    auto* const mask = new Bytes();
+#if __has_builtin(__builtin_clear_padding)
+    std::allocator<T> allocator;
+    T* const sample = allocator.allocate(1);
+    std::memset(static_cast<void*>(sample), 0xff, sizeof(T));
+    __builtin_clear_padding(sample);
+    const BytesView bytes(reinterpret_cast<const char*>(sample), sizeof(T));
+    if (bytes.find_first_not_of('\xff') != BytesView::npos) *mask = bytes;
+    allocator.deallocate(sample, 1);
+#endif
+    return mask;
+  }();
+  return *kMask;
+}
+}  // namespace packing
+
+// A trivially copyable struct travels as its bytes. With g++, a channel sends zeros for the padding.
+// The struct must hold no pointers, and all programs must agree on its layout. T::kType names the type.
 template <typename T>
 struct Codec {
   static_assert(std::is_trivially_copyable_v<T>,
                 "describe this type with headrace_fields(), or specialize headrace::Codec");
+  static constexpr bool kSendsRawBytes = true;
 
   static std::string type() { return std::string(T::kType) + ";size=" + std::to_string(sizeof(T)); }
   static BytesView encode(const T& value) {
