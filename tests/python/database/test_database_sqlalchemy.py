@@ -109,3 +109,23 @@ def test_a_session_that_leaves_the_database_open_says_what_to_pass(engine, other
     session = orm.Session(binds={new_base(): engine, new_base(): other})
     with pytest.raises(headrace.Invalid, match="binds several databases.*bind_arguments"):
         outbox.add(session, "work")
+
+
+@only("psycopg")
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_eager_mode_runs_only_the_jobs_that_postgresql_commits(db, driver):
+    ran, engine = [], engine_of(db, driver)
+    task = headrace.App("shop", eager=True).task(lambda number: ran.append(number), name="note")
+    with need("sqlalchemy.orm").Session(engine) as session:
+        task.using(db=session).enqueue(1)
+        with session.begin_nested() as savepoint:
+            task.using(db=session).enqueue(2)
+            savepoint.rollback()
+        task.using(db=session).enqueue(3)
+        session.commit()
+        task.using(db=session).enqueue(4)
+        with pytest.raises(need("sqlalchemy.exc").DataError):
+            session.connection().exec_driver_sql("SELECT 1 / 0")
+        session.commit()  # PostgreSQL rolls the failed transaction back, and reports no error.
+    engine.dispose()
+    assert ran == [1, 3]

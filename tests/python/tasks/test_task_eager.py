@@ -200,6 +200,15 @@ def test_djangos_transactions_and_lazy_strings():
             with transaction.atomic(), override("de"):
                 print(mail.using(db=connection).enqueue(text, [text], text).info().state)
                 transaction.set_rollback(rolls_back)
+        with transaction.atomic():
+            savepoint = transaction.savepoint()
+            mail.using(db=connection).enqueue("undone", [], None)
+            transaction.savepoint_rollback(savepoint)
+        transaction.set_autocommit(False)
+        try:
+            mail.using(db=connection).enqueue("unnoticed", [], None)
+        except headrace.Invalid as error:
+            assert "autocommit is off" in str(error)
     """)
     assert done.stdout == "PENDING\nPENDING\n['Montag', ['Montag'], 'Montag']\n", done.stderr
 
@@ -227,10 +236,11 @@ def test_an_app_factory_runs_the_tasks_of_its_latest_app():
         assert task.bind(0).then(task).enqueue().result() == number
 
 
-def test_a_string_for_the_attribute_eager_causes_a_warning(app):
-    with pytest.warns(RuntimeWarning, match="'false' turns eager mode on") as caught:
+def test_a_string_for_the_attribute_eager_is_refused():
+    app = headrace.App("shop")
+    with pytest.raises(headrace.Invalid, match="expected True or False, found 'false'"):
         app.eager = "false"
-    assert caught[0].filename == __file__
+    assert app.eager is False
 
 
 def test_removing_an_option_causes_no_warning_about_tags(app, caplog):

@@ -152,12 +152,51 @@ def test_a_job_in_autocommit_mode_runs_at_once(shop, caplog):
     assert (shop.seen, caplog.records) == ([(1, True)] * 2, [])
 
 
-def test_a_drivers_connection_causes_one_warning(shop, caplog):
-    with closing(sqlite3.connect(shop.file)) as db:
-        for order in 1, 2:
-            shop.invoice.using(db=db).enqueue(order)
-    [message] = logged(caplog, "task.eager_before_commit")
-    assert "sqlite3.Connection" in message and shop.seen == [(1, False), (2, False)]
+def test_a_drivers_transaction_is_refused(shop):
+    for isolation_level, first in ("", "SELECT 1"), ("", "BEGIN"), (None, "BEGIN"):
+        with closing(sqlite3.connect(shop.file, isolation_level=isolation_level)) as db:
+            db.execute(first)
+            with pytest.raises(headrace.Invalid, match=r"commit of sqlite3\.Connection"):
+                shop.invoice.using(db=db).enqueue(1)
+    assert shop.seen == []
+
+
+@pytest.mark.parametrize("mode", ["rollback_only", "control_fully", "create_savepoint"])
+@pytest.mark.parametrize("session_ends", ["commit", "rollback", "close"])
+@pytest.mark.parametrize("connection_ends", ["commit", "rollback"])
+def test_a_session_on_a_connection_runs_the_jobs_whose_rows_commit(
+    shop, mode, session_ends, connection_ends
+):
+    with shop.engine.connect() as connection:
+        shop.order(connection, 1)
+        with orm.Session(connection, join_transaction_mode=mode) as session:
+            shop.order(session, 2)
+            getattr(session, session_ends)()
+        getattr(connection, connection_ends)()
+        committed = connection.scalars(sa.text("SELECT id FROM orders ORDER BY id")).all()
+    assert shop.seen == [(id, True) for id in committed]
+
+
+@pytest.mark.filterwarnings("ignore:nested transaction already deassociated")
+def test_a_rollback_to_an_outer_savepoint_drops_the_jobs_of_inner_ones(shop):
+    with shop.engine.begin() as db:
+        shop.order(db, 1)
+        outer = db.begin_nested()
+        shop.order(db, 2)
+        db.begin_nested()
+        shop.order(db, 3)
+        outer.rollback()
+        db.exec_driver_sql("SAVEPOINT by_hand")
+        shop.order(db, 4)
+        db.exec_driver_sql("ROLLBACK TO by_hand")
+    assert shop.seen == [(1, True)]
+
+
+def test_a_job_runs_if_sqlite_commits_at_the_release_of_a_savepoint(shop, db):
+    with db.begin_nested():  # sqlite3 sends no BEGIN before a savepoint.
+        shop.order(db, 1)
+    db.rollback()
+    assert shop.seen == [(1, True)]
 
 
 def test_each_ignored_option_is_logged_once(shop, caplog):

@@ -67,6 +67,20 @@ def test_savepoints_and_the_close_of_a_session_count(app, headrace_app, db):
     engine.dispose()
 
 
+@pytest.mark.filterwarnings("ignore:nested transaction already deassociated")
+def test_a_rollback_to_an_outer_savepoint_counts(app, headrace_app, db):
+    task = app.task(echo)
+    engine = engine_of(db, "pysqlite" if db.driver == "sqlite3" else "psycopg")
+    with engine.begin() as connection:
+        task.using(db=connection).enqueue(1)
+        outer = connection.begin_nested()
+        task.using(db=connection).enqueue(2)
+        connection.begin_nested()
+        outer.rollback()
+    assert numbers(headrace_app.jobs) == [1]
+    engine.dispose()
+
+
 def test_a_rollback_frees_the_unique_key_and_needs_no_outbox_table(app, headrace_app):
     with closing(sqlite3.connect(":memory:")) as db:
         task = app.task(echo, unique="one").using(db=db)

@@ -236,8 +236,6 @@ class App:
         self.endpoint = endpoint_list(node)
         self._include = checked_modules(include)
         self._django_database: str | None = None  # The alias that a Django backend uses.
-        if not isinstance(eager, int):  # The text "false" from the environment would be true.
-            raise Invalid(f"eager: expected True or False, found {eager!r}")
         self.eager = eager
         self.table = table
         options = {
@@ -270,10 +268,8 @@ class App:
             return missing_attribute(self, "App", name)
 
         def __setattr__(self, name: str, value: Any) -> None:
-            if name == "eager" and isinstance(value, str) and value:
-                from .._log import warn_caller  # noqa: PLC0415 - logging is slow to import
-
-                warn_caller(f"eager: the string {value!r} turns eager mode on; set True or False")
+            if name == "eager" and not isinstance(value, int):  # The text "false" would be true.
+                raise Invalid(f"eager: expected True or False, found {value!r}")
             super().__setattr__(name, value)
 
     @overload
@@ -309,7 +305,8 @@ class App:
         """Registers a context manager that each job runs in, and that sees the job's exception.
 
         `hook(job)` yields once, or returns a context manager. The first hook is the outermost. An
-        `async def` hook applies only to `async def` tasks.
+        `async def` hook applies only to `async def` tasks. A hook cannot swallow `Retry`,
+        `HandBack`, `GiveUp` or `Cancel`.
         """
         self._job_hooks.append(Hook("around_job", hook, "job"))
         return hook

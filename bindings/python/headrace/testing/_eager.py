@@ -26,7 +26,7 @@ from .._tasks.interception import LocalApp, LocalTask
 from .._tasks.jobs import JobRef
 from .._tasks.routes import Route
 from .._types import Seconds
-from ._commits import Commit, aafter_commit, after_commit
+from ._commits import aafter_commit, after_commit
 from ._eager_warnings import EagerWarnings
 from ._job import Attempt, QueuedJob
 from ._runner import Runner, _outside_any_loop
@@ -186,22 +186,15 @@ class EagerInterceptor(_Interceptor):
 class _EagerRoute(_MemoryRoute):
     def _store(self, jobs: list[QueuedJob]) -> list[JobRef]:
         batch = _Batch(self._interceptor, jobs, has_db=self._db is not None)
-        commit = after_commit(self._db, batch.run_at_commit)
-        if self._runs_now(jobs, commit):
+        if not after_commit(self._db, batch.run_at_commit):
             batch.begin().run()
         return list(batch.handles)
 
     async def _astore(self, jobs: list[QueuedJob]) -> list[JobRef]:
         batch = _Batch(self._interceptor, jobs, has_db=self._db is not None)
-        commit = await aafter_commit(self._db, batch.arun_at_commit)
-        if self._runs_now(jobs, commit):
+        if not await aafter_commit(self._db, batch.arun_at_commit):
             await batch.begin().arun()
         return list(batch.handles)
-
-    def _runs_now(self, jobs: list[QueuedJob], commit: Commit) -> bool:
-        if commit is Commit.UNREPORTED and jobs:
-            _warnings_of(self._interceptor.store).runs_before_commit(jobs[0], self._db)
-        return commit is not Commit.AWAITED
 
 
 class _Batch:

@@ -47,17 +47,6 @@ class EagerWarnings:
         if job.events:
             self._ignore(job, ["the events of current_job().publish()"])
 
-    def runs_before_commit(self, job: QueuedJob, db: object) -> None:
-        if self._new(job.topic, ["db"]):
-            _log.warning(
-                "task.eager_before_commit",
-                "eager mode runs the job at %s before the transaction of db= commits, and even if "
-                "the transaction rolls back, because it cannot notice a commit of %s; use "
-                "SQLAlchemy or Django's atomic(), or run `headrace worker --database URL`",
-                job.topic,
-                f"{type(db).__module__}.{type(db).__name__}",
-            )
-
     def _ignore(self, job: QueuedJob, subjects: Iterable[str]) -> None:
         if new := self._new(job.task.app.name, subjects):
             _log.warning(

@@ -62,6 +62,26 @@ def _begin(db: Any, cleanup: ExitStack, target: Target) -> Steps[Watch]:
     return _Marked(db, id) if target.in_transaction() else Watch()
 
 
+class _SavepointsUntil:
+    """Contains the IDs of all savepoints that a connection of Django has made so far."""
+
+    def __init__(self, count: int) -> None:
+        self._count = count
+
+    def __contains__(self, id: str) -> bool:
+        number = id.rpartition("_x")[2]
+        return number.isdigit() and int(number) <= self._count
+
+
+def note_django_savepoints(db: Any) -> None:
+    """Makes Django drop its latest on_commit() callback at a rollback to any earlier savepoint.
+
+    By itself, Django considers only the savepoints of atomic(), and not those of savepoint().
+    """
+    _, *callback = db.run_on_commit[-1]
+    db.run_on_commit[-1] = (_SavepointsUntil(db.savepoint_state), *callback)
+
+
 class _Django(Watch):
     """Django forgets a callback of on_commit() when its transaction or savepoint rolls back."""
 
@@ -70,6 +90,7 @@ class _Django(Watch):
         self._connection = sys.modules["django.db"].connections[db.alias]
         self._has_committed = False
         self._connection.on_commit(self._commit)
+        note_django_savepoints(self._connection)
 
     def _commit(self) -> None:
         self._has_committed = True
@@ -84,21 +105,20 @@ class _SQLAlchemy(Watch):
 
     def __init__(self, connection: Any, cleanup: ExitStack) -> None:
         self._outcome: str | None = None
-        self._later_savepoints = 0
+        self._savepoints: set[str] = set()  # A rollback to any of these undoes the job.
+        savepoint = connection.get_nested_transaction()
+        while savepoint is not None:
+            self._savepoints.add(savepoint._savepoint)
+            savepoint = savepoint._previous_nested
         events = importlib.import_module("sqlalchemy.event")
-        for name in "commit", "rollback", "savepoint", "release_savepoint", "rollback_savepoint":
+        for name in "commit", "rollback", "rollback_savepoint":
             listener: Callable[..., None] = partial(self._note, name)
             events.listen(connection, name, listener)
             cleanup.callback(events.remove, connection, name, listener)
 
-    def _note(self, event: str, *_: object) -> None:
-        if self._outcome is not None:
-            return
-        if event == "savepoint":
-            self._later_savepoints += 1
-        elif event.endswith("savepoint") and self._later_savepoints:
-            self._later_savepoints -= 1
-        elif event != "release_savepoint":
+    def _note(self, event: str, _connection: object, savepoint: object = None, *_: object) -> None:
+        is_ours = event != "rollback_savepoint" or savepoint in self._savepoints
+        if self._outcome is None and is_ours:
             self._outcome = event
 
     def has_rolled_back(self) -> bool:
