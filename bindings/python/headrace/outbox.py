@@ -142,7 +142,7 @@ def first_time(connection: Any, id: str, consumer: str = "", *, table: str = TAB
     """Records an event or job ID, and returns `False` if `consumer` has recorded it before.
 
     To make a handler idempotent, call this in the same transaction as the handler's own changes. It
-    gives a `RuntimeWarning` if no transaction is open.
+    raises `Invalid` in autocommit mode if no transaction is open.
     """
     return run(connection, partial(steps.first_time, table, id, consumer))
 

@@ -69,7 +69,7 @@ def test_the_objects_own_commit_and_rollback_cover_every_function(db, driver, ki
 
 
 @pytest.mark.slow
-def test_djangos_atomic_covers_every_function_and_first_time_warns_outside_it(db, tmp_path):
+def test_djangos_atomic_covers_every_function_and_first_time_is_refused_outside_it(db, tmp_path):
     code = """
         link = frameworks.Link(connection, False, transaction.atomic)
         with headrace.Node(data=sys.argv[3]) as node, pytest.raises(StopIteration):
@@ -81,7 +81,7 @@ def test_djangos_atomic_covers_every_function_and_first_time_warns_outside_it(db
                 outbox.add(connection, "work")
                 transaction.set_rollback(True)
         assert db.sql("SELECT id FROM headrace_outbox") == [(kept,)]
-        with pytest.warns(RuntimeWarning, match="atomic"):
+        with pytest.raises(headrace.Invalid, match="atomic"):
             outbox.first_time(connection, "b")
         """
     in_django(db, code, tmp_path / "node")
@@ -95,13 +95,12 @@ def test_djangos_atomic_covers_every_function_and_first_time_warns_outside_it(db
     psycopg_async="Connection plain",
     asyncpg="Session plain pool",
 )
-def test_first_time_warns_in_autocommit_mode(db, driver, kind):
+def test_first_time_is_refused_in_autocommit_mode(db, driver, kind):
     async def main():
         async with linked(db, driver, kind, autocommit=True) as link:
-            with pytest.warns(RuntimeWarning, match="autocommit.*Open a transaction") as caught:
-                assert await link.first_time("a")
-            assert db.sql("SELECT id FROM headrace_outbox_processed") == [("a",)]
-            assert len(caught) == 1
+            with pytest.raises(headrace.Invalid, match="autocommit.*Open a transaction"):
+                await link.first_time("a")
+            assert db.sql("SELECT id FROM headrace_outbox_processed") == []
 
     asyncio.run(main())
 
@@ -113,7 +112,7 @@ def test_first_time_warns_in_autocommit_mode(db, driver, kind):
     psycopg2="with",
     psycopg_async="transaction",
 )
-def test_first_time_is_quiet_in_a_transaction_on_an_autocommit_connection(db, driver, kind):
+def test_first_time_works_in_a_transaction_on_an_autocommit_connection(db, driver, kind):
     async def main():
         async with linked(db, driver, kind, autocommit=True) as link, link.transaction(keep=False):
             if driver == "aiosqlite":

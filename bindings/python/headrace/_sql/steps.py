@@ -6,7 +6,7 @@ import re
 import uuid
 from typing import Any
 
-from .. import _headrace, _log
+from .. import _headrace
 from .._headrace import Invalid, _to_seconds
 from .._types import Seconds
 from .connections import Statement, Steps, Target
@@ -36,11 +36,11 @@ def first_time(table: str, id: str, consumer: str, target: Target) -> Steps[bool
         # SQLAlchemy, and psycopg2 inside `with`, send their BEGIN ahead of the first statement.
         yield Statement("SELECT 1", selects=True)
         if not target.in_transaction():
-            _log.warn_caller(
-                "outbox.first_time() was called in autocommit mode with no transaction open. The "
-                "id is committed before your effect, so an effect that fails is never tried again. "
-                "Open a transaction around both: BEGIN IMMEDIATE in sqlite3, "
-                "connection.transaction() in psycopg and asyncpg, transaction.atomic() in Django"
+            raise Invalid(
+                "outbox.first_time() needs an open transaction, but the connection is in "
+                "autocommit mode, so an effect that fails would never be tried again. Open a "
+                "transaction around both: BEGIN IMMEDIATE in sqlite3, connection.transaction() in "
+                "psycopg and asyncpg, transaction.atomic() in Django"
             )
     sql = f"INSERT INTO {processed} (id, consumer) VALUES (?, ?) ON CONFLICT DO NOTHING"
     # In psycopg's pipeline mode, a statement has no row count yet when execute() returns.
