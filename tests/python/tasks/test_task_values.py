@@ -261,6 +261,24 @@ def test_a_dataclass_is_rebuilt_through_its_constructor():
 
 
 @dataclass
+class Basket:
+    owner: str
+    items: list[str] = field(init=False, default_factory=list)
+    total: int = field(init=False)
+    cache: object = field(init=False, default=None, compare=False)
+
+
+@pytest.mark.parametrize("name", ["items", "total"])
+def test_a_field_without_init_is_refused_if_it_would_arrive_changed(name):
+    basket = Basket("ada")
+    basket.cache = "left behind"
+    assert stored(Basket, basket) == {"owner": "ada"}
+    setattr(basket, name, {"items": ["tea"], "total": 3}[name])
+    with pytest.raises(headrace.Invalid, match=rf"\.{name}: a field with init=False"):
+        stored(list[Basket], [basket])
+
+
+@dataclass
 class Seeded:
     seed: InitVar[int]
 

@@ -320,6 +320,7 @@ def _has_own_constructor(cls: Any) -> bool:
     return (
         source != "<string>"  # dataclasses has not generated the constructor.
         or hasattr(cls, "__post_init__")
+        or any(field.compare and not field.init for field in dataclasses.fields(cls))
         or not (cls.__dataclass_params__.frozen or cls.__setattr__ is object.__setattr__)
         or any(
             hasattr(each, "__set__") and not inspect.ismemberdescriptor(each) for each in attributes

@@ -73,6 +73,7 @@ class _Comparison:
         elif dataclasses.is_dataclass(cls) and cls is type(arrived):
             for name in compared_fields(cls):
                 self._inside(getattr(sent, name), getattr(arrived, name), [*path, name], f".{name}")
+            check_unstored_fields(sent, arrived)
         elif isinstance(sent, dict) and isinstance(arrived, dict):
             self._compare_mappings(sent, arrived, path)
         elif _are_like_sequences(sent, arrived):
@@ -142,6 +143,17 @@ class _Comparison:
 def compared_fields(cls: Any) -> list[str]:
     """Returns the fields of a dataclass that are stored and that count for `==`."""
     return [field.name for field in dataclasses.fields(cls) if field.init and field.compare]
+
+
+def check_unstored_fields(sent: Any, arrived: Any) -> None:
+    """Raises Mismatch if a dataclass would arrive with another value in an `init=False` field."""
+    unset = dataclasses.MISSING
+    for name in (each.name for each in dataclasses.fields(sent) if each.compare and not each.init):
+        if not is_same(getattr(sent, name, unset), getattr(arrived, name, unset)):
+            raise Mismatch(
+                "a field with init=False is not stored, and the receiver would build another value "
+                "for it; remove init=False, or add compare=False if the field may be left behind"
+            ).inside(f".{name}")
 
 
 def _name(names: dict[Any, str], value: object) -> str | None:

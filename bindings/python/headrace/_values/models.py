@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .converter import Mismatch
-from .differences import check_same, compared_fields, is_same
+from .differences import check_same, check_unstored_fields, compared_fields, is_same
 from .records import Record, originals
 
 
@@ -25,7 +25,10 @@ def read_back(read: Callable[[Any], Any], form: Any) -> Any:
 
 
 class ConstructedRecord(Record):
-    """A record whose `__post_init__()` or own constructor may change its fields."""
+    """A record whose `__post_init__()` or own constructor may change its fields.
+
+    A field that the constructor does not take has the same effect.
+    """
 
     def encode(self, value: Any) -> Any:
         outer = originals.get()
@@ -35,6 +38,8 @@ class ConstructedRecord(Record):
             arrived = read_back(self.decode, form)
             for name in compared_fields(value) if dataclasses.is_dataclass(value) else form:
                 self._check(name, getattr(value, name), getattr(arrived, name), form[name])
+            if dataclasses.is_dataclass(value):
+                check_unstored_fields(value, arrived)
             return form
         finally:
             originals.reset(token)
