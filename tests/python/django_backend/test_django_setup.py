@@ -179,28 +179,26 @@ def test_the_django_backend_takes_a_list_of_endpoints(tmp_path, node):
 
 
 @pytest.mark.slow
-def test_a_shared_change_of_a_task_and_a_reversal_that_deletes_jobs_cause_warnings(tmp_path):
+def test_a_shared_change_of_a_task_and_a_reversal_that_deletes_jobs_are_refused(tmp_path):
     site = Site(tmp_path)
-    logged = site.run("""
-        import logging, sys
+    site.run("""
+        import headrace, pytest
+        from django.core.management import CommandError
         from headrace.django import task_options
-        logging.basicConfig(stream=sys.stdout, format="%(headrace_code)s", force=True)
 
         def view(task):
             task_options(key="order-17")(task).enqueue()
 
         call_command("migrate", verbosity=0)
+        call_command("migrate", "headrace", "zero", verbosity=0)
+        call_command("migrate", verbosity=0)
         task_options(max_attempts=2)(decline)
         view(decline.using())
-        view(echo)
-        view(echo)
-        call_command("migrate", "headrace", "zero", verbosity=0)
-        call_command("migrate", verbosity=0)
-        call_command("migrate", "headrace", "zero", verbosity=0)
-        call_command("migrate", verbosity=0)
-        echo.enqueue()
+        with pytest.raises(headrace.Invalid, match="all later callers"):
+            view(echo)
+        with pytest.raises(CommandError, match="rows: 1.*were kept"):
+            call_command("migrate", "headrace", "zero", verbosity=0)
     """)
-    assert logged.split() == ["django.task_changed", "django.outbox_dropped"]
 
     for answer, code in ("n", 1), ("y", 0):  # The second question shows that the row was kept.
         with site.manage_at_terminal("migrate", "headrace", "zero") as migration:

@@ -16,7 +16,6 @@ from django.conf import settings
 from django.urls import get_resolver
 from django.utils.module_loading import module_has_submodule
 
-from .. import _log
 from .._headrace import Invalid
 from .._task_options import (
     RETRY_KEYWORDS,
@@ -45,7 +44,6 @@ _Decorated = TypeVar("_Decorated")
 # Django's own decorator has the priority and the queue, and an outbox has one durability level.
 _KEYWORDS = sorted(set(TASK_KEYWORDS) - {"name", "priority", "queue", "level", "external"})
 _ATTRIBUTE = "_headrace_options"
-_changed_at_run_time: set[str] = set()
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -90,7 +88,7 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
                 "task's declaration"
             )
         if only_job_options(checked) and sys._getframe(1).f_code.co_name != "<module>":
-            _warn_of_shared_change(task)
+            _refuse_shared_change(task)
         own = only_job_options(checked) if _is_copy(task) else {}
         # A function has one topic, and therefore one schedule.
         if shared := {name: value for name, value in checked.items() if name not in own}:
@@ -101,19 +99,15 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
     return decorate
 
 
-def _warn_of_shared_change(task: Any) -> None:
+def _refuse_shared_change(task: Any) -> None:
     """A function that sets options on a declared task while Django runs means them for one call."""
     path = task.module_path if isinstance(task, base.Task) else ""
-    if not apps.ready or declaration(path) is not task or path in _changed_at_run_time:
-        return
-    _changed_at_run_time.add(path)
-    _log.warning(
-        "django.task_changed",
-        "task_options() has changed the task %s for all later callers in this process; to set "
-        "options for one call, write task_options(...)(%s.using())",
-        path,
-        task.name,
-    )
+    if apps.ready and declaration(path) is task:
+        raise Invalid(
+            f"task_options() would change the task {path} for all later callers in this process; "
+            f"to set options for one call, write task_options(...)({task.name}.using()), and to "
+            "change the task, put task_options() at its declaration or in AppConfig.ready()"
+        )
 
 
 def _is_copy(task: Any) -> bool:

@@ -9,11 +9,11 @@ from typing import Any
 from django.core.management import CommandError
 from django.db import migrations
 
-from headrace import _log, outbox
+from headrace import outbox
 
 
 def _confirm_loss(connection: Any) -> None:
-    """Warns of rows that no node has received, and asks first if a person runs `migrate`."""
+    """Refuses to delete rows that no node has received, unless a person at a terminal agrees."""
     with connection.cursor() as cursor:
         if outbox.TABLE not in connection.introspection.table_names(cursor):
             return
@@ -21,16 +21,15 @@ def _confirm_loss(connection: Any) -> None:
         (rows,) = cursor.fetchone()
     if rows == 0:
         return
-    _log.warning(
-        "django.outbox_dropped",
-        "reversing this migration deletes the jobs and events that have not been relayed (rows: "
-        "%d); to keep them, first run `manage.py headrace_worker --burst`",
-        rows,
-    )
+    loss = f"reversing this migration deletes jobs and events that are not relayed (rows: {rows})"
     may_ask = sys.argv[1:2] == ["migrate"] and not {"--noinput", "--no-input"} & set(sys.argv)
     at_terminal = all(stream and stream.isatty() for stream in (sys.stdin, sys.stdout))
-    if may_ask and at_terminal and input("Delete them? [y/N] ").lower() not in ("y", "yes"):
-        raise CommandError("the outbox tables were kept")
+    if may_ask and at_terminal and input(f"{loss}. Delete them? [y/N] ").lower() in ("y", "yes"):
+        return
+    raise CommandError(
+        f"{loss}, so the outbox tables were kept; relay the rows with `manage.py headrace_worker "
+        f"--burst`, or discard them with `DELETE FROM {outbox.TABLE}`"
+    )
 
 
 class OutboxTables(migrations.RunSQL):
