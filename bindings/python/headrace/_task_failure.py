@@ -28,7 +28,7 @@ class TaskFailure:
     arguments: dict[str, Any]
     """The arguments by name, without defaults and without the value that a workflow passes.
 
-    Arguments that do not fit the task have their stored form. If the failed job is no longer
-    retained, the dict is empty for arguments above 4 KiB and for a job that failed before the hook
-    was declared. The worker then logs `task.hook_without_arguments`.
+    Arguments that do not fit the task have their stored form. Reading this field raises `NotFound`
+    if the arguments are unreadable, or were deleted with the failed job. Arguments of up to 4 KiB
+    outlast the job, unless the job failed before the hook was declared.
     """

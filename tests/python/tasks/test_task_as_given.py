@@ -203,20 +203,19 @@ def test_a_unique_key_passes_to_the_next_run_unless_it_has_a_window(app, running
         assert poll.enqueue(False).result(30) == bool(window)
 
 
-def test_reading_the_id_of_a_follow_up_with_a_unique_key_warns_once(app, node, caplog):
+def test_a_follow_up_with_a_unique_key_reveals_no_id_that_may_be_false(app, node):
     unique = app.task(echo_function(int), name="maybe_duplicate", unique="{value}")
 
-    @app.task
-    def fan_out(reads_ids: bool) -> list[str]:
+    @app.task(max_attempts=1)
+    def fan_out(attribute: str) -> None:
         handles = [unique.enqueue(1), *unique.enqueue_many([(2,)])]
-        plain = unique.using(unique=None).enqueue(3).id
-        return [one.id for one in handles] if reads_ids else [plain]
+        assert unique.using(unique=None).enqueue(3).id
+        getattr(handles[attribute == "id"], attribute)
 
     with working(app, node):
-        fan_out.enqueue(False).result(30)
-        assert "is a duplicate" not in caplog.text
-        fan_out.enqueue(True).result(30)
-    assert caplog.text.count("whether that job is a duplicate") == 1
+        for attribute in "id", "existed":
+            with pytest.raises(headrace.JobFailed, match="whether that job is a duplicate"):
+                fan_out.enqueue(attribute).result(30)
 
 
 def test_a_job_that_has_passed_its_key_on_still_runs_again(app, node):

@@ -83,7 +83,7 @@ def test_a_hook_needs_neither_a_retained_job_nor_room_in_its_queue(node):
     assert node.queues["alerts"].info().succeeded == 1
 
 
-def test_large_arguments_of_a_deleted_job_cause_a_warning_and_no_loop(node, caplog):
+def test_large_arguments_of_a_deleted_job_cannot_be_read_and_cause_no_loop(node, caplog):
     app, charge, failures = make_app()
     large = "x" * 5000
 
@@ -97,8 +97,10 @@ def test_large_arguments_of_a_deleted_job_cause_a_warning_and_no_loop(node, capl
     with working(app, node):
         first = charge.enqueue(Decimal(1), large + "$on_failure")
         settle(node)
-    assert [(failure.id, failure.arguments) for failure in failures] == [(first.id, {})]
-    assert f"gets no arguments for job {first.id}" in caplog.text
+    assert [failure.id for failure in failures] == [first.id]
+    assert first.id in repr(failures)
+    with pytest.raises(headrace.NotFound, match="keep_failed"):
+        _ = failures[0].arguments
     assert "because a failure hook has caused that job" in caplog.text
 
 

@@ -15,7 +15,7 @@ from .. import _log
 from .._annotations import signature_of
 from .._headrace import Invalid, NotFound, Timeout, Unreachable
 from .._job_context import AFTER_FAILURE, current_job, is_after_failure
-from .._outcome import HandBack
+from .._outcome import Cancel, HandBack
 from .._task_failure import TaskFailure
 from .._values import Signature
 from .jobs import ClientSource
@@ -46,6 +46,26 @@ class FailedJob(Protocol):
     def attempt(self) -> int: ...
     @property
     def finished(self) -> datetime | None: ...
+
+
+class _ArgumentsLost(NotFound, Cancel):
+    """Unless the hook catches this, its job becomes ERROR, because a retry would not help."""
+
+
+class _FailureWithoutArguments(TaskFailure):
+    """Lets a hook run that needs no arguments, and gives no other hook a false, empty dict."""
+
+    def __getattribute__(self, name: str) -> Any:
+        if name == "arguments":
+            raise _ArgumentsLost(
+                f"the arguments of job {self.id} are unreadable, or were deleted with the job; "
+                "catch headrace.NotFound in the hook, or raise the queue's option keep_failed"
+            )
+        return super().__getattribute__(name)
+
+    def __repr__(self) -> str:
+        fields = (f"{name}={value!r}" for name, value in vars(self).items() if name != "arguments")
+        return f"TaskFailure({', '.join(fields)})"
 
 
 def describe_failure(job: FailedJob, params: Mapping[str, Any] | None) -> dict[str, Any]:
@@ -104,7 +124,7 @@ def _read_failure(app: _App) -> TaskFailure | None:
         )
         return None
     params = _fetch_params(app, report["id"], report.get("params"))
-    return TaskFailure(
+    return (_FailureWithoutArguments if params is None else TaskFailure)(
         id=report["id"],
         topic=report["topic"],
         state=report["state"],
@@ -112,25 +132,18 @@ def _read_failure(app: _App) -> TaskFailure | None:
         traceback=report.get("traceback") or "",
         attempts=report["attempt"],
         finished=report["finished"],
-        arguments=_arguments(app.tasks.get(report["topic"]), params),
+        arguments=_arguments(app.tasks.get(report["topic"]), params or {}),
     )
 
 
-def _fetch_params(app: _App, id: str, reported: Mapping[str, Any] | None) -> Mapping[str, Any]:
+def _fetch_params(
+    app: _App, id: str, reported: Mapping[str, Any] | None
+) -> Mapping[str, Any] | None:
     try:
         params = (app.client.jobs.get(id).params or {}) if reported is None else reported
         return unpack(params, app.client.jobs.payload(id)) if is_packed(params) else params
-    except Invalid:  # The unreadable payload is the reason that the job has failed.
-        return {}
-    except NotFound:
-        _log.warning(
-            "task.hook_without_arguments",
-            "the failure hook %s gets no arguments for job %s, because that job has been deleted; "
-            "raise the option keep_failed of the job's queue",
-            current_job().topic,
-            id,
-        )
-        return {}
+    except (Invalid, NotFound):  # An unreadable payload is the reason that the job has failed.
+        return None
     except (Timeout, Unreachable) as error:  # The hook has not started, so this is no attempt.
         raise HandBack(f"cannot read the arguments of job {id}: {error}") from error
 

@@ -48,19 +48,19 @@ class TaskHandle(Generic[R_co]):
     def id(self) -> str:
         """The job's ID, with which `App.job()` finds the job in any process.
 
-        A job that a task enqueues is dropped if another job holds its `unique` key at the task's
-        end. No job then has this ID. With `now=True`, you get the ID of the key's holder instead.
+        Raises `Invalid` if a task has enqueued the job with `unique`, because the job may turn out
+        to be a duplicate. With `now=True`, you get the ID of the key's holder instead.
         """
-        self._warn_of_unknown_duplicate()
+        self._refuse_unknown_duplicate("id")
         return self._job.id
 
     @property
     def existed(self) -> bool:
         """Whether `enqueue()` returned an earlier job because of `unique`.
 
-        It is always `False` for a job that commits with a transaction or with another job.
+        It is always `False` for a job that commits with a transaction. Raises `Invalid` like `id`.
         """
-        self._warn_of_unknown_duplicate()
+        self._refuse_unknown_duplicate("existed")
         return self._job.existed
 
     def result(self, timeout: Seconds | None = None) -> R_co:
@@ -81,8 +81,8 @@ class TaskHandle(Generic[R_co]):
         """
         if job_of_async_task() is not None:
             raise Invalid(
-                f"result() would block the loop of all async tasks, so job {self.id} might never "
-                "run; in an async task, use `await job` or `await job.aresult(timeout)`"
+                f"result() would block the loop of all async tasks, so job {self._job.id} might "
+                "never run; in an async task, use `await job` or `await job.aresult(timeout)`"
             )
         try:
             plain = self._job.result(_time_to_wait(timeout))
@@ -180,9 +180,9 @@ class TaskHandle(Generic[R_co]):
         """The async form of `workflow_counts()`."""
         return await self._acontrol(self._job.workflow_counts, timeout)
 
-    def _warn_of_unknown_duplicate(self) -> None:
+    def _refuse_unknown_duplicate(self, attribute: str) -> None:
         if isinstance(self._job, FollowUpJob):
-            self._job.warn_if_duplicate_is_possible()
+            self._job.refuse_if_duplicate_is_possible(attribute)
 
     def _explain(self, error: NotFound) -> None:
         if self._job.existed:

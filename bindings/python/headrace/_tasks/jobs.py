@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from time import monotonic
-from typing import TYPE_CHECKING, Any, ClassVar, Literal, Protocol
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from .._headrace import Invalid, JobHandle, RunningJob
 from .._job_context import running
@@ -145,7 +145,6 @@ class FollowUpJob:
     """A job that is stored when its parent, the job that enqueued it, succeeds."""
 
     existed = False
-    _warned_topics: ClassVar[set[str]] = set()
 
     def __init__(self, job: JobRef, parent: RunningJob, unique_topic: str | None) -> None:
         """`unique_topic` is the job's topic if the job has a `unique` key."""
@@ -154,22 +153,14 @@ class FollowUpJob:
         self._parent = parent
         self._unique_topic = unique_topic
 
-    def warn_if_duplicate_is_possible(self) -> None:
+    def refuse_if_duplicate_is_possible(self, attribute: str) -> None:
         """Call this when the program relies on `id` or `existed`."""
-        topic = self._unique_topic
-        if topic is None or topic in self._warned_topics:
-            return
-        from .. import _log  # noqa: PLC0415 - logging is slow to import
-
-        self._warned_topics.add(topic)
-        _log.warning(
-            "task.duplicate_unknown",
-            "job %s has read the id or existed of a job at %s that it has enqueued with a unique "
-            "key; whether that job is a duplicate is known only when the running job succeeds, "
-            "and no job then has that ID; enqueue with using(now=True) to get the key's holder",
-            self._parent.id,
-            topic,
-        )
+        if self._unique_topic is not None:
+            raise Invalid(
+                f"cannot read `{attribute}` of a job at {self._unique_topic} that a task has "
+                "enqueued with a unique key: whether that job is a duplicate is known only when "
+                "the task succeeds; enqueue with using(now=True) to get the key's holder"
+            )
 
     def result(self, timeout: float | None) -> Any:
         self._refuse_wait_in_parent()
