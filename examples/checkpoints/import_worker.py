@@ -22,7 +22,7 @@ def import_products(job: headrace.RunningJob) -> str:
     with closing(sqlite3.connect("products.db")) as db:
         db.execute("CREATE TABLE IF NOT EXISTS products (number INTEGER PRIMARY KEY, name TEXT)")
         for page in range(done + 1, pages + 1):
-            if job.stopping:  # For example after Ctrl-C. Returning would count as success.
+            if job.stopping:  # For example after Ctrl-C.
                 raise headrace.HandBack
             products = fetch_page(page)
             # Commit first and save the checkpoint second. A crash between the two repeats this

@@ -34,6 +34,7 @@ hr::Outcome<Frame> render(const Render& args, hr::RunningJob& job) {
     frame.pixels.push_back(step * 0.5);
     job.progress(step, args.steps);
   }
+  job.mark_complete();  // The result counts even if a stop has arrived during the last step.
   return frame;
 }
 

@@ -43,6 +43,7 @@ def work(args):
                 time.sleep(min(0.05, args.seconds))
             if args.obeys and job.stopping:
                 say("told", job=job.id, run=run)
+                job.mark_complete()  # The owner must refuse this result by its token.
             say("end", job=job.id, run=run)
             return {"run": run, "worker": args.name}
 

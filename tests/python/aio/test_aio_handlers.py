@@ -201,6 +201,7 @@ async def test_a_regular_handler_runs_on_a_thread_and_hears_of_the_close(tmp_pat
             job._on_stop(lambda reason: closing.set())
             started.set()
             closing.wait(LONG)
+            job.mark_complete()
             return job.stop_reason
 
         job = await node.jobs.add("work")

@@ -95,6 +95,7 @@ async def test_handlers_finish_during_the_drain_even_if_the_close_is_cancelled(t
         started.set_result(job)
         await go_on.wait()
         await node.jobs.add("added_during_the_drain")
+        job.mark_complete()
         return job.stop_reason
 
     job = await node.jobs.add("work")

@@ -38,6 +38,7 @@ def handler(job):
     while not job.stopping:
         time.sleep(0.005)
     print("stopped", flush=True)
+    job.mark_complete()
     return "in time"
 node.consume("work", handler)
 node.jobs.add("work")
@@ -45,9 +46,7 @@ entered.wait(20)
 """,
         tmp_path,
     )
-    assert (done.returncode, done.stdout) == (0, "stopped\n")
-    [warning] = done.stderr.splitlines()
-    assert "has returned normally after it was told to stop (closing)" in warning
+    assert (done.returncode, done.stdout, done.stderr) == (0, "stopped\n", "")
     done = run_script(HEAD + "print(node.jobs.find()[0].result)", tmp_path)
     assert (done.stdout, done.stderr) == ("in time\n", "")
 

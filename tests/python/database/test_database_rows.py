@@ -200,6 +200,7 @@ def test_limits_and_unique_keys_from_a_row_take_effect(db, node):
     def handler(job):
         if job.params["waits"]:
             wait_for(lambda: job.stopping)
+            job.mark_complete()
 
     node.consume("work", handler)
     soft = outbox.add(db.own, "work", {"waits": True}, soft_time_limit=0.05, max_attempts=1)

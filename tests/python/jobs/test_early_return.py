@@ -1,4 +1,4 @@
-"""A node warns of a handler that has seen `stopping` and then reports success."""
+"""A handler that has seen `stopping` and then returns has handed its job back."""
 
 import asyncio
 import contextlib
@@ -6,11 +6,9 @@ import threading
 
 import headrace
 import pytest
-from expectations import coded
 from headrace import aio
 from waiting import wait_for
 
-CODE = "job.success_after_stop"
 DEADLINE = 30
 
 
@@ -28,105 +26,132 @@ def adds_the_rest(job):
     job.add("rest")
 
 
-def hands_back(job):
-    wait_for(lambda: job.stopping)
-    raise headrace.HandBack
-
-
-def finishes_its_steps(job):
-    wait_for(lambda: job.stopping)
-    return [job.stopping for _ in range(2)]
-
-
 def checks_the_reason(job):
     wait_for(lambda: job.stop_reason)
 
 
+def swallows_a_cancelled_wait(job, node):
+    with contextlib.suppress(headrace.Closed):
+        node.jobs.add("nobody").result()
+
+
+def completes(job):
+    wait_for(lambda: job.stopping)
+    job.mark_complete()
+
+
+def never_looks(job):
+    wait_for(lambda: job._stop_reason)
+
+
+def state_after_restart(folder, id):
+    with headrace.Node(data=folder) as node:
+        job = node.jobs.get(id)
+        assert job.attempt == 0 or job.state == "SUCCEEDED"
+        assert node.jobs.count(topic="rest") == 0
+        return job.state
+
+
 @pytest.mark.parametrize(
-    ("handler", "warns"),
+    ("handler", "state"),
     [
-        (returns_early, True),
-        (returns_a_result, True),
-        (hands_back, False),
-        (finishes_its_steps, False),
-        (checks_the_reason, False),
+        (returns_early, "QUEUED"),
+        (returns_a_result, "QUEUED"),
+        (adds_the_rest, "QUEUED"),
+        (checks_the_reason, "QUEUED"),
+        (swallows_a_cancelled_wait, "QUEUED"),
+        (completes, "SUCCEEDED"),
+        (never_looks, "SUCCEEDED"),
     ],
 )
-def test_a_closing_node_names_each_job_that_may_be_incomplete(tmp_path, caplog, handler, warns):
-    began = threading.Semaphore(0)
+def test_a_return_during_a_shutdown(tmp_path, handler, state):
+    began = threading.Event()
     with headrace.Node(data=tmp_path) as node:
-        node.consume("work", lambda job: began.release() or handler(job), parallel=2)
-        ids = [node.jobs.add("work").id for _ in range(2)]
-        assert all(began.acquire(timeout=DEADLINE) for _ in ids)
+        further = [node] if handler is swallows_a_cancelled_wait else []
+        node.consume("work", lambda job: began.set() or handler(job, *further))
+        id = node.jobs.add("work").id
+        assert began.wait(DEADLINE)
+        if further:
+            wait_for(lambda: node.jobs.count(topic="nobody"))
         node.close(DEADLINE)
-    messages = coded(caplog, CODE)
-    assert sorted(message.split()[2] for message in messages) == (sorted(ids) if warns else [])
-    assert all("(closing)" in message and "HandBack" in message for message in messages)
+    assert state_after_restart(tmp_path, id) == state
 
 
 @pytest.mark.parametrize(
-    ("handler", "warnings"), [(returns_early, 1), (returns_a_result, 0), (adds_the_rest, 0)]
+    ("handler", "state"),
+    [
+        (returns_early, "GIVEN_UP"),
+        (returns_a_result, "SUCCEEDED"),
+        (adds_the_rest, "SUCCEEDED"),
+        (completes, "SUCCEEDED"),
+    ],
 )
-def test_a_soft_time_limit_warns_once_if_nothing_comes_of_the_jobs(node, caplog, handler, warnings):
+def test_after_a_soft_time_limit_a_handler_must_deliver_something(node, handler, state):
     node.consume("work", handler)
-    for job in [node.jobs.add("work", soft_time_limit=0.02) for _ in range(3)]:
-        job.result(DEADLINE)
-    node.close()
-    assert len(coded(caplog, CODE)) == warnings
+    job = node.jobs.add("work", soft_time_limit=0.02, max_attempts=1)
+    wait_for(lambda: job.info().finished)
+    assert job.info().state == state
 
 
-def test_a_stopped_job_causes_no_warning_because_its_result_is_ignored(node, caplog):
-    began = threading.Event()
-    node.consume("work", lambda job: began.set() or returns_early(job))
-    job = node.jobs.add("work")
-    assert began.wait(DEADLINE)
-    node.jobs.stop(job.id)
-    wait_for(lambda: job.info().state == "STOPPED")
-    node.close()
-    assert not coded(caplog, CODE)
+@pytest.mark.parametrize(("work", "state"), [(returns_early, "QUEUED"), (never_looks, "SUCCEEDED")])
+def test_a_hook_sees_the_outcome_and_may_read_stopping_after_the_task(tmp_path, work, state):
+    app, began, seen = headrace.App("shop"), threading.Event(), []
+    task = app.task(lambda: began.set() or work(headrace.current_job()), name="work")
+
+    @app.around_job
+    def record(job):
+        try:
+            yield
+        except headrace.HandBack:
+            seen.append("QUEUED")
+        else:
+            seen.append(job.stopping and "SUCCEEDED")
+
+    with headrace.Node(data=tmp_path) as node:
+        node.consume(task.topic, task.run_job)
+        id = node.jobs.add(task.topic).id
+        assert began.wait(DEADLINE)
+        node.close(DEADLINE)
+    assert seen == [state] == [state_after_restart(tmp_path, id)]
 
 
-async def polls():
-    while not aio.current_job().stopping:
+async def polls(job):
+    while not job.stopping:
         await asyncio.sleep(0.005)
 
 
-async def suppresses_its_cancellation():
+async def suppresses_its_cancellation(_):
     with contextlib.suppress(asyncio.CancelledError):
         await asyncio.Event().wait()
 
 
-async def finishes_during_the_drain():
-    while not aio.current_job().stop_reason:
-        await asyncio.sleep(0.005)
+async def completes_during_the_drain(job):
+    await polls(job)
+    job.mark_complete()
 
 
 @pytest.mark.parametrize(
-    ("work", "drain", "warnings"),
+    ("work", "drain", "state"),
     [
-        (polls, DEADLINE, 1),
-        (suppresses_its_cancellation, 0, 1),
-        (finishes_during_the_drain, DEADLINE, 0),
+        (polls, DEADLINE, "QUEUED"),
+        (suppresses_its_cancellation, 0, "QUEUED"),
+        (completes_during_the_drain, DEADLINE, "SUCCEEDED"),
     ],
 )
-def test_an_async_handler_causes_the_same_warning(tmp_path, caplog, work, drain, warnings):
-    def await_warnings(_):
-        """Blocks the loop, because a close without a drain waits only 0.3 s for the log."""
-        wait_for(lambda: len(coded(caplog, CODE)) >= warnings)
-
+def test_an_async_handler_follows_the_same_rule(tmp_path, work, drain, state):
     async def main():
         began = asyncio.Event()
 
-        async def handler(_):
-            asyncio.current_task().add_done_callback(await_warnings)
+        async def handler(job):
             began.set()
-            await work()
+            await work(job)
 
         async with aio.Node(data=tmp_path) as node:
             node.consume("work", handler)
-            await node.jobs.add("work")
+            job = await node.jobs.add("work")
             await began.wait()
             await node.close(drain)
+        return job.id
 
-    asyncio.run(asyncio.wait_for(main(), 2 * DEADLINE))
-    assert len(coded(caplog, CODE)) == warnings
+    id = asyncio.run(asyncio.wait_for(main(), 2 * DEADLINE))
+    assert state_after_restart(tmp_path, id) == state

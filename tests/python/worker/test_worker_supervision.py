@@ -171,6 +171,7 @@ app = headrace.App("shop")
 def scan() -> str:
     while not headrace.current_job().stopping:
         time.sleep(0.01)
+    headrace.current_job().mark_complete()
     return "r" * 3_000_000
 """
 

@@ -196,11 +196,11 @@ def swallow(job):
 def missing() -> None:
     raise KeyError
 
-@app.task
+@app.task(max_attempts=1)
 def busy() -> None:
     raise headrace.Retry
 
-@app.task
+@app.task(max_attempts=1)
 async def async_busy() -> None:
     raise headrace.Retry
 
@@ -223,10 +223,10 @@ def test_a_worker_warns_of_mistakes_in_hooks_and_tasks(site):
     worker, client = site.back_end("--drain=0", app="lab")
     assert len(logged(site, "worker.sentry_too_late")) == 1
 
-    for task in ["missing", "busy", "async_busy"] * 2:
-        assert client.jobs.add(f"lab.{task}").result(DEADLINE) is None
-    topics = [line.split()[4] for line in logged(site, "task.outcome_swallowed")]
-    assert topics == ["lab.busy", "lab.async_busy"]
+    assert client.jobs.add("lab.missing").result(DEADLINE) is None
+    for task in "busy", "async_busy":  # The hook cannot swallow Retry.
+        with pytest.raises(headrace.JobFailed, match="another attempt"):
+            client.jobs.add(f"lab.{task}").result(DEADLINE)
 
     end_of_pdb = "SystemExit" if sys.version_info >= (3, 14) else "BdbQuit"
     with pytest.raises(headrace.JobFailed, match=end_of_pdb):
@@ -236,5 +236,5 @@ def test_a_worker_warns_of_mistakes_in_hooks_and_tasks(site):
     job = client.jobs.add("lab.long")
     wait_for((site.folder / "began").exists, DEADLINE)
     assert worker.stop() == 0
-    [line] = logged(site, "job.success_after_stop")
-    assert job.id in line
+    with headrace.Node(data=site.folder / "data") as node:
+        assert node.jobs.get(job.id).state == "QUEUED"
