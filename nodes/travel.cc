@@ -1,5 +1,6 @@
 // Moving a queue, and handing over a node's jobs. Each repeats its call until the work is complete.
 
+#include "core/base/reason.h"
 #include "core/base/timers/calls.h"
 #include "core/call/hand_over_steps.h"
 #include "core/control/owner_search.h"
@@ -7,6 +8,7 @@
 #include "headrace/node.h"
 #include "nodes/control/fan_out.h"
 #include "nodes/control/owners.h"
+#include "nodes/control/queue_risks.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/poll.h"
 
@@ -59,10 +61,10 @@ Error has_not_moved(const std::string& queue, const Headway& headway, bool begun
 
 }  // namespace
 
-Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
-                          std::optional<Millis> timeout) {
+Result<void> control::move_queue(const std::weak_ptr<CallTarget>& target, const std::string& name,
+                                 const std::string& to, bool force, std::optional<Millis> timeout) {
   const auto deadline = after_or_never(timeout), heard_by = after_or_never(kHearsOfQueue);
-  const control::Line ask{target_, timers::kCallTimeout};
+  const control::Line ask{target, timers::kCallTimeout};
   control::FanOut nodes(ask.target, ask.timeout);
   const auto next =
       job::check_queue_name(name)
@@ -92,6 +94,16 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
     }
     if (!headway->node.is_zero()) call.at = headway->node;
   }
+}
+
+Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
+                          std::optional<Millis> timeout) {
+  if (force && job::check_queue_name(name)) {
+    const auto needed = control::check_force_is_needed({target_, timers::kCallTimeout}, name, to);
+    if (!needed && needed.error().reason != Reason::kNeedsForce) return needed;
+    force = needed.has_value();
+  }
+  return control::move_queue(target_, name, to, force, timeout);
 }
 
 Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> timeout) {

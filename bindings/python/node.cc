@@ -54,7 +54,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 const py::object& listen, const py::object& join, const py::object& owner,
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
-                const py::object& parallel, bool moved, const py::object& credential, bool migrate,
+                const py::object& parallel, bool moved, bool force, const py::object& credential, bool migrate,
                 bool is_private, const py::object& allow_users, const py::object& replica_listen,
                 bool unix_sockets, bool shared_memory, const py::object& shared_memory_size, bool leaf) {
   NodeOptions options;
@@ -70,6 +70,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   options.is_private = is_private;
   options.allow_users = one_or_more_texts(allow_users, "allow_users");
   options.moved = moved;
+  options.force = force;
   options.name = text_or_empty(name, "name");
   if (data) options.data = *data;
   options.listen = text_or_empty(listen, "listen");
@@ -282,7 +283,8 @@ void bind_life(NodeClass& node) {
            py::arg("cluster") = "default", py::arg("tags") = py::none(),
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
-           py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
+           py::arg("moved") = false, py::arg("force").noconvert() = false,
+           py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),
            py::arg("replica_listen") = py::none(), py::arg("unix_sockets") = true, py::arg("shared_memory") = true,
            py::arg("shared_memory_size") = py::none(), py::arg("leaf") = false)

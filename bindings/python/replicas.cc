@@ -104,9 +104,12 @@ py::object remove_replica_host(const ReplicasObject& self, const py::object& nam
 }
 
 py::object recover_replica_set(const ReplicasObject& self, const py::object& name,
-                               const py::object& host, const py::object& timeout) {
+                               const py::object& host, bool force, const py::object& timeout) {
   const auto node = text_or_empty(host, "host");
-  return from_replica_set(change_replicas(self, &Replicas::recover, name, timeout, node));
+  const auto recover = [&](Replicas& replicas, const std::string& set, Millis limit) {
+    return replicas.recover(set, node, force, limit);
+  };
+  return from_replica_set(change_replicas(self, recover, name, timeout));
 }
 
 void dissolve_replica_set(const ReplicasObject& self, const py::object& name,
@@ -131,7 +134,7 @@ void bind_replicas(py::module_& module) {
            py::arg("force").noconvert() = false, timeout(30))
       .def("promote", promote_replica_host, name, host, py::kw_only(), timeout(30))
       .def("recover", recover_replica_set, name, py::arg("host") = py::none(), py::kw_only(),
-           timeout(600))
+           py::arg("force").noconvert() = false, timeout(600))
       .def("dissolve", dissolve_replica_set, name, py::arg("heir"), py::kw_only(), timeout(600));
 }
 

@@ -18,6 +18,7 @@ enum class Error::Reason : std::uint8_t {
   kNoDescriptors = 8,  // The process or the system cannot open another file.
   kOtherOwner = 9,     // The node would not store this copy of an add at the demanded owner.
   kOtherVersion = 10,  // The client's node has another protocol version.
+  kNeedsForce = 11,    // The operation would do harm, and the caller has not accepted that.
 };
 using Reason = Error::Reason;
 
@@ -28,6 +29,12 @@ inline tl::unexpected<Error> fail(Code code, Reason reason, std::string message)
 // Puts `context` before the message, and keeps the code and the reason.
 inline tl::unexpected<Error> fail(const std::string& context, const Error& cause) {
   return fail(cause.code, cause.reason, context + cause.message);
+}
+
+// Refuses an operation for a harm that the caller can accept. `why` names the harm and the safe way.
+inline Error needs_force(const std::string& why, Code code = Code::kInvalid) {
+  return {code, why + "; to go ahead anyway, pass --yes (Python and C++: force)",
+          Reason::kNeedsForce};
 }
 
 }  // namespace headrace

@@ -17,6 +17,7 @@ namespace headrace {
 namespace {
 
 constexpr const char* kBackupMarkName = "last-backup";
+constexpr const char* kUnusedBackupFile = "unused-backup";
 
 // Root may run the backup in a directory of the node's user. The file is therefore always created,
 // so that no link is followed, and gets the owner of the directory.
@@ -70,6 +71,18 @@ std::optional<WallTime> BackupMark::time() {
   const auto modified = std::filesystem::last_write_time(file_, missing);
   if (std::exchange(modified_, modified) != modified) time_ = read_backup_mark(file_);
   return time_;
+}
+
+Result<void> mark_unused_backup(const std::filesystem::path& backup) {
+  const auto mark = backup / kUnusedBackupFile;
+  std::error_code error;
+  if (std::filesystem::copy_file(backup / "db" / "CURRENT", mark, error)) return {};
+  return fail(Code::kStore, "cannot write " + mark.string() + ": " + error.message());
+}
+
+bool is_unused_backup(const std::filesystem::path& data) {
+  const auto mark = read_file(data / kUnusedBackupFile);
+  return mark && mark == read_file(data / "db" / "CURRENT");
 }
 
 }  // namespace headrace

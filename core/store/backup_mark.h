@@ -29,4 +29,11 @@ class BackupMark final {
   std::optional<WallTime> time_;
 };
 
+// The file `unused-backup` marks a backup on which no node has started. It is a copy of
+// `db/CURRENT`, which LevelDB changes at each opening, so the mark expires by itself.
+//
+// Call this after the last change to the backup's rows. Fails with kStore.
+Result<void> mark_unused_backup(const std::filesystem::path& backup);
+bool is_unused_backup(const std::filesystem::path& data);
+
 }  // namespace headrace

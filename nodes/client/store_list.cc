@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "core/base/pinned_address.h"
@@ -13,6 +12,7 @@
 #include "headrace/limits/messages.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
+#include "nodes/storage/data_directory.h"
 #include "nodes/threads/clock.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/private_file.h"
@@ -22,17 +22,6 @@ namespace headrace::client {
 namespace {
 
 constexpr std::size_t kStoreFileBytes = 1 << 20;
-
-// systemd separates several state directories with colons. A relative path is ignored.
-std::filesystem::path state_folder() {
-  for (const char* name : {"STATE_DIRECTORY", "XDG_STATE_HOME"}) {
-    const char* value = std::getenv(name);
-    const std::string_view list = value != nullptr ? value : "";
-    if (list.starts_with('/')) return list.substr(0, list.find(':'));
-  }
-  const char* home = std::getenv("HOME");
-  return std::string(home != nullptr && *home == '/' ? home : "/dev/null") + "/.local/state";
-}
 
 }  // namespace
 
@@ -53,7 +42,7 @@ std::filesystem::path StoreList::file(bool for_this_machine) const {
   auto key = transport::split_addresses(seeds_);
   std::ranges::sort(key);
   key.insert(key.end(), {cluster_, for_this_machine ? short_machine_name() : ""});
-  return state_folder() / "headrace-stores" /
+  return runtime::state_folder() / "headrace-stores" /
          std::to_string(wire::cluster_hash(join_endpoints(key)));
 }
 

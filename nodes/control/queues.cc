@@ -12,6 +12,7 @@
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/member_survey.h"
+#include "nodes/control/queue_risks.h"
 #include "nodes/threads/poll.h"
 
 namespace headrace {
@@ -154,7 +155,14 @@ Result<ParamSet> Queues::declare(std::string name, ParamSet options, bool replac
 }
 
 Result<void> Queues::remove(const std::string& name, Millis timeout) {
+  return remove(name, false, timeout);
+}
+
+Result<void> Queues::remove(const std::string& name, bool force, Millis timeout) {
   if (auto good = job::check_queue_name(name); !good) return good;
+  if (!force) {
+    if (auto safe = control::check_queue_removal({target_, timeout}, name); !safe) return safe;
+  }
   auto gone = Settings(target_).remove(std::string(job::kQueueRecords) + name, timeout);
   if (gone || gone.error().code != Code::kNotFound) return gone;
   return name == job::kDefaultQueue ? Result<void>{} : fail(job::no_such_queue(name));

@@ -8,6 +8,7 @@
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "nodes/control/replica_checks.h"
+#include "nodes/control/replica_risks.h"
 #include "nodes/threads/poll.h"
 
 namespace headrace::control {
@@ -66,6 +67,12 @@ bool lacks_an_answer(const ReplicaSurvey& survey, const std::vector<std::string>
   });
 }
 
+// A host that has not reported its replica may still do so.
+Result<std::optional<Error>> wait_or_refuse(const Error& risk) {
+  if (risk.code == Code::kUnreachable) return std::optional(risk);
+  return fail(risk);
+}
+
 std::string replicas_command(const char* verb, const std::string& set, const std::string& host) {
   return std::string("headrace replicas ") + verb + ' ' + shell_word(set) + ' ' + shell_word(host);
 }
@@ -77,6 +84,11 @@ ReplicaChange::ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, P
       timeout_(timeout),
       started_(runtime::mono_now()),
       progress_(std::move(progress)) {}
+
+void ReplicaChange::accept_loss() {
+  accepts_loss_ = true;
+  started_ = runtime::mono_now();
+}
 
 Result<void> ReplicaChange::look() {
   auto survey = survey_replicas({target_, kChangeAnswersWithin});
@@ -264,14 +276,10 @@ Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
   if (!silence) return fail(silence.error());
   if (!survey_.silent.empty()) silence = "node " + printable(survey_.silent[0]) + " is silent";
   // A node that has answered meanwhile may know the name.
-  const auto known = look().and_then(ask_owners);
-  if (auto free = known.and_then(check_name); !free) return fail(free.error());
+  if (auto free = look().and_then(ask_owners).and_then(check_name); !free)
+    return fail(free.error());
   if (silence->empty()) return hosts;
-  return judge_silent_seed(set_.info.name, *silence, hosts.size(), known->owners.size())
-      .map([&](std::string warning) {
-        seed_warning_ = std::move(warning);
-        return hosts;
-      });
+  return fail(silent_seed_error(set_.info.name, *silence));
 }
 
 ReplicaChange::Step ReplicaChange::found(const std::vector<Host>& hosts) {
@@ -336,9 +344,7 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
   for (const ReplicaInfo& host : formed->hosts) {
     if (!first.empty() || host.state != "offline") ids.push_back(host.id);
   }
-  auto set = follow_move(ids, options.wait);
-  if (set && !seed_warning_.empty()) set->warnings.push_back(seed_warning_);
-  return set;
+  return follow_move(ids, options.wait);
 }
 
 Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::string& host,
@@ -372,6 +378,14 @@ Result<ReplicaChange::Host> ReplicaChange::host_to_remove(const std::string& nam
   return Host{member->id, member->name};
 }
 
+ReplicaChange::Step ReplicaChange::ask_to_remove(const Host& host) {
+  if (set_.has_primary() && !accepts_loss_ && !accepted_) {
+    if (const auto safe = check_removal(survey_, set_, host.id); !safe)
+      return wait_or_refuse(safe.error());
+  }
+  return ask_primary(How::kRemove, host, "the primary to remove the host");
+}
+
 ReplicaChange::Step ReplicaChange::leave(const Host& host) {
   if (survey_.view(host.id) == nullptr) {
     return Pending({Code::kUnreachable, "node " + printable(host.name) +
@@ -393,8 +407,7 @@ Result<ReplicaSetInfo> ReplicaChange::remove(const std::string& name, const std:
                                     "dissolve " + shell_word(set_.info.name) + " --heir NODE`");
   }
   return repeat([&]() -> Step {
-    if (host_in(set_.info, gone->id) != nullptr)
-      return ask_primary(How::kRemove, *gone, "the primary to remove the host");
+    if (host_in(set_.info, gone->id) != nullptr) return ask_to_remove(*gone);
     if (auto pending = until_served()) return pending;
     if (survey_.view(gone->id, set_.info.id) == nullptr) return Pending();
     // The set has confirmed the removal, so a host that has missed the news can safely be told.
@@ -437,6 +450,8 @@ ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, Recov
   }
   auto planned = plan_recovery(survey_, set_, name);
   if (!planned) return fail(planned.error());
+  if (const auto safe = check_recovery(survey_, set_, planned->host); !safe && !accepts_loss_)
+    return wait_or_refuse(safe.error());
   plan = std::move(*planned);
   const Host& host = plan.host;
   generation_ = survey_.view(host.id)->generation;

@@ -2,7 +2,7 @@
 // step, and repeats that until the survey shows the change. So a failover in between does no harm.
 //
 // headrace/replicas.h describes the operations. Each blocks the caller's thread, which must not be
-// the node's loop. Use an object for one operation only.
+// the node's loop. Use an object for one operation only, which may be repeated after accept_loss().
 #pragma once
 
 #include <functional>
@@ -25,6 +25,9 @@ class ReplicaChange final {
   using Progress = std::function<void(const Waiting&)>;
 
   ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, Progress progress = {});
+
+  // Lets remove() and recover() skip the checks of replica_risks.h, and restarts the timeout.
+  void accept_loss();
 
   Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
                                 CreateSetOptions options);
@@ -58,6 +61,7 @@ class ReplicaChange final {
   Step found(const std::vector<Host>& hosts);
   Pending until_replicated(const NodeId& host) const;
   Result<Host> host_to_remove(const std::string& name) const;
+  Step ask_to_remove(const Host& host);
   Step leave(const Host& host);
   Step begin_recovery(const std::string& name, RecoveryPlan& plan);
 
@@ -67,10 +71,10 @@ class ReplicaChange final {
   Progress progress_;
   ReplicaSurvey survey_;
   MoveWatch move_;
-  std::string seed_warning_;
   SurveyedSet set_;               // As of the last survey that found the set.
   std::uint64_t generation_ = 0;  // The generation that a recovery ends.
   bool accepted_ = false;         // A host has accepted the call that begins the change.
+  bool accepts_loss_ = false;
 };
 
 }  // namespace headrace::control

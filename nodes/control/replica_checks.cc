@@ -142,17 +142,12 @@ Result<void> check_hosts_have_their_disks(const ReplicaSurvey& survey, const Sur
                   " and then `headrace replicas add " + name + " NODE` for each of these nodes");
 }
 
-// A wiped host looks like a new one, so only the plausible cases can be refused. Three hosts hardly
-// lose their disks together, and a store that knows no other is usually the first of its cluster.
-Result<std::string> judge_silent_seed(const std::string& set, const std::string& silence,
-                                      std::size_t hosts, std::size_t known_stores) {
-  const auto why = silence +
-                   "; if the hosts have lost their disks, that node may still have the jobs of a "
-                   "set with this name";
-  if (hosts >= 3 || known_stores <= 1) return why;
-  return fail(Code::kUnreachable,
-              "cannot create the replica set " + set + ", because " + why +
-                  "; start that node, or pass --force (Python: force=True) if no such set exists");
+Error silent_seed_error(const std::string& set, const std::string& silence) {
+  return {Code::kUnreachable,
+          "cannot create the replica set " + set + ", because " + silence +
+              "; if the hosts have lost their disks, that node may still have the jobs of a set "
+              "with this name; start that node, or pass --force (Python: force=True) if no such "
+              "set exists"};
 }
 
 bool has_copied_replica(const ReplicaInfo& host) {

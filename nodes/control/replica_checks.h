@@ -28,9 +28,8 @@ Result<void> check_set_name_is_free(const ReplicaSurvey& survey,
 // kInUse if a host of the existing set is offline, and a new node has the host's name.
 Result<void> check_hosts_have_their_disks(const ReplicaSurvey& survey, const SurveyedSet& set);
 // A future host has never met a node at one of the endpoints that it joins. `silence` says so.
-// Returns a warning, or kUnreachable if the hosts look like the wiped part of an earlier set.
-Result<std::string> judge_silent_seed(const std::string& set, const std::string& silence,
-                                      std::size_t hosts, std::size_t known_stores);
+// A wiped host looks like a new one, so only the silent node can tell whether the set exists.
+Error silent_seed_error(const std::string& set, const std::string& silence);
 
 // Whether the host's replica is unusable only because its files are a copy, as after a move to
 // another disk. The state of such a host is "damaged".

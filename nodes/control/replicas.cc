@@ -31,7 +31,9 @@ Result<ReplicaSetInfo> Replicas::add_with(const std::string& name, const std::st
 
 Result<ReplicaSetInfo> Replicas::remove(const std::string& name, const std::string& host,
                                         bool force, Millis timeout) {
-  return control::ReplicaChange(target_, timeout).remove(name, host, force);
+  control::ReplicaChange change(target_, timeout);
+  if (force) change.accept_loss();
+  return change.remove(name, host, force);
 }
 
 Result<ReplicaSetInfo> Replicas::promote(const std::string& name, const std::string& host,
@@ -41,7 +43,14 @@ Result<ReplicaSetInfo> Replicas::promote(const std::string& name, const std::str
 
 Result<ReplicaSetInfo> Replicas::recover(const std::string& name, const std::string& host,
                                          Millis timeout) {
-  return control::ReplicaChange(target_, timeout).recover(name, host);
+  return recover(name, host, false, timeout);
+}
+
+Result<ReplicaSetInfo> Replicas::recover(const std::string& name, const std::string& host,
+                                         bool force, Millis timeout) {
+  control::ReplicaChange change(target_, timeout);
+  if (force) change.accept_loss();
+  return change.recover(name, host);
 }
 
 Result<void> Replicas::dissolve(const std::string& name, const std::string& heir, Millis timeout) {

@@ -16,14 +16,15 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
-#include "core/store/keys.h"
 #include "core/store/meta.h"
 #include "core/trust/authority.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "nodes/events/event_clock.h"
+#include "nodes/runtime/start_checks.h"
 #include "nodes/storage/incarnation.h"
+#include "nodes/storage/stopped_store.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
@@ -68,8 +69,10 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOpti
   confine_to_test(options);
   const auto seed = internal.set || internal.supervisor ? FollowedSeed{} : follow_secure_seed(options);
   internal.is_beside_daemon |= seed.is_beside_daemon;
+  const bool is_relative = options.data.is_relative();
   auto setup = make_setup(std::move(options), std::move(internal));
   if (!setup) return fail(setup.error());
+  if (auto good = check_data_directory(*setup, is_relative); !good) return fail(good.error());
   if (seed.warning) setup->protection.warnings.push_back(*seed.warning);
   // In a child made by fork there are none of the threads: what is here is the parent's, and is
   // never ended.
@@ -146,9 +149,7 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
 Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
-  // A start that has failed, for example at a taken port, leaves a store without commits. Format 1 has no count of commits.
-  setup_.is_new_store = meta::commits(**snapshot).value_or(1) == 0 &&
-                        !(*snapshot)->get(keys::format1::job_numbers()).value_or(Bytes{});
+  setup_.is_new_store = is_new_store(**snapshot);
   std::string& name = setup_.options.name;
   if (!name.empty()) {
     meta::set_given_name(name_row, name);
@@ -159,16 +160,11 @@ Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
 }
 
 // After a restart of all machines, no other node remembers the store that belongs at this port.
-void Runtime::compare_with_last_store() {
+void Runtime::record_place() {
+  record_data_directory(setup_, transport_->control_endpoint().port);
   const auto port = setup_.listen.port;
   if (port == 0) return;
   const auto& data = setup_.options.data;
-  if (const auto last = last_secure_store(port); setup_.is_new_store && !last.empty() && last != data) {
-    log()(LogCode::warning("store.other_folder"),
-          "this store in " + printable(data.native()) + " is new, but the last store on port " + std::to_string(port) +
-              " of this machine is in " + printable(last.native()) +
-              "; to go on with that store's jobs, stop this store, and start it with that data directory");
-  }
   set_last_secure_store(port, trust::listens_securely(setup_.protection.security.mode) ? data : "");
 }
 
@@ -179,7 +175,7 @@ void Runtime::describe_opened_store() {
           ? Note{LogCode::info("store.created"), "created a new store in " + place}
           : Note{LogCode::info("store.opened"),
                  "opened the store in " + place + ", with " + count_of(loop_->unfinished_jobs(), "unfinished job")};
-  compare_with_last_store();
+  record_place();
   if (setup_.internal.logs_opened_store) log()(setup_.opened_store->code, setup_.opened_store->text);
 }
 

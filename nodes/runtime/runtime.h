@@ -113,7 +113,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<Incarnation> make_identity_and_name(Storage* storage);
   transport::PrivateNode as_private_node() const;
   Result<void> recall_last_start(Store& store, WriteBatch& name_row);
-  void compare_with_last_store();
+  void record_place();
   void describe_opened_store();
   void adopt_admitted_users();
   Result<void> open_sockets();

@@ -5,6 +5,8 @@
 
 #include <array>
 #include <cstdlib>
+#include <string>
+#include <string_view>
 
 namespace headrace::runtime {
 
@@ -17,6 +19,17 @@ fs::path home_directory() {
   passwd* found = nullptr;
   ::getpwuid_r(::geteuid(), &user, room.data(), room.size(), &found);
   return found != nullptr ? found->pw_dir : "";
+}
+
+// systemd separates several state directories with colons. A relative path is ignored.
+fs::path state_folder() {
+  for (const char* name : {"STATE_DIRECTORY", "XDG_STATE_HOME"}) {
+    const char* value = std::getenv(name);
+    const std::string_view list = value != nullptr ? value : "";
+    if (list.starts_with('/')) return list.substr(0, list.find(':'));
+  }
+  const char* home = std::getenv("HOME");
+  return std::string(home != nullptr && *home == '/' ? home : "/dev/null") + "/.local/state";
 }
 
 fs::path data_directory(const fs::path& data) {

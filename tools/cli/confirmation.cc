@@ -5,17 +5,18 @@
 #include <fstream>
 #include <iostream>
 
+#include "core/base/reason.h"
 #include "core/base/words.h"
+#include "tools/cli/command.h"
+#include "tools/cli/reach.h"
 
 namespace headrace::cli {
 namespace {
 
-bool is_in_foreground() { return ::tcgetpgrp(STDIN_FILENO) == ::getpgrp(); }
-
 std::optional<int> ask_yes_or_no(const std::string& deed) {
   // Nobody would see the question in a redirected standard error.
   std::ofstream terminal;
-  if (::isatty(STDERR_FILENO) == 0 && is_in_foreground()) terminal.open("/dev/tty");
+  if (::isatty(STDERR_FILENO) == 0 && can_ask()) terminal.open("/dev/tty");
   std::ostream& out = terminal.is_open() ? terminal : std::cerr;
   if (terminal.is_open()) out << "headrace: any warnings are in the redirected standard error\n";
   out << "headrace: " << deed << "? [y/N] " << std::flush;
@@ -33,13 +34,22 @@ std::optional<int> confirm(const Options& options, const std::string& deed) {
   return ask_yes_or_no(deed);
 }
 
-std::optional<int> confirm_at_terminal(const std::string& deed) {
-  if (!is_in_foreground()) return {};  // The kernel would stop a background job that reads.
+bool can_ask() { return ::tcgetpgrp(STDIN_FILENO) == ::getpgrp(); }
+
+bool needs_consent(const Error& error) { return error.reason == Reason::kNeedsForce; }
+
+std::optional<int> confirm_harm(const Options& options, const Error& refusal,
+                                const std::string& deed) {
+  return can_ask() ? ask_about_harm(refusal, deed) : ended(options, refusal);
+}
+
+std::optional<int> ask_about_harm(const Error& refusal, const std::string& deed) {
+  print_warning(refusal.message);
   return ask_yes_or_no(deed);
 }
 
 std::optional<int> confirm_at_terminal(const Options& options, const std::string& deed) {
-  return options.has("yes") ? std::nullopt : confirm_at_terminal(deed);
+  return options.has("yes") || !can_ask() ? std::nullopt : ask_yes_or_no(deed);
 }
 
 }  // namespace headrace::cli

@@ -92,6 +92,8 @@ class Node:
         parallel: The most job handlers that run at once, over all consumers. By default, no limit.
         moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
             other copy runs.
+        force: Starts although `data` is a backup, or although the store is new and takes the name
+            and address of a stopped store that has unfinished work. Otherwise raises `Invalid`.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored. A node on loopback uses the latter only
             if a seed in `join` is secure, and then listens where that seed can reach it.
@@ -135,6 +137,7 @@ class Node:
         keep_results_count: int = 250_000,
         parallel: int | None = None,
         moved: bool = False,
+        force: bool = False,
         credential: str | os.PathLike[str] | None = None,
         migrate: bool = False,
         private: bool = False,

@@ -482,7 +482,7 @@ class Queue:
 
         Raises:
             Unreachable: The move was cancelled, or the home node is offline. `force` moves the
-                queue without that node's jobs.
+                queue without that node's jobs, and has no effect while the home is online.
             Full: The target's disk is full, so the queue stays where it is.
             Timeout: The move continues until it finishes or you call `cancel_move()`.
         """
@@ -498,8 +498,11 @@ class Queue:
     def purge(self, timeout: Seconds = 30.0) -> Tally:
         """Drops all waiting jobs, which become `DROPPED`."""
 
-    def remove(self, timeout: Seconds = 30.0) -> None:
-        """Removes the queue, whose jobs move to the queues that then match their topics."""
+    def remove(self, timeout: Seconds = 30.0, *, force: bool = False) -> None:
+        """Removes the queue, whose jobs move to the queues that then match their topics.
+
+        Raises `Invalid` if waiting jobs would lose their order there, unless you pass `force`.
+        """
 
 class Queues:
     """The job queues of the cluster, available as `node.queues`.

@@ -38,8 +38,7 @@ class Replicas:
         starts again whenever that move makes progress. `warnings` names what stays on one disk.
 
         Raises `Unreachable` if a node that the hosts join has never answered, because that node
-        may host a set with this name. `force` creates the set anyway. Three or more hosts, and a
-        host that knows no other store, get only a warning.
+        may host a set with this name. `force` creates the set anyway.
         """
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ReplicaSetInfo]:
@@ -58,18 +57,20 @@ class Replicas:
     ) -> ReplicaSetInfo:
         """Removes a host, which may be offline.
 
-        Raises `Invalid` if the remaining hosts that are online would not be a quorum.
+        Raises `Invalid` if the remaining hosts that are online would not be a quorum, or if `host`
+        is offline and may have the last intact replica.
 
         Args:
-            force: If the set has no primary, makes the running `host` leave without asking the
-                other hosts. Work that only this host has is then lost to the set.
+            force: Accepts the loss of the last intact replica. If the set has no primary, makes
+                the running `host` leave without asking the other hosts. Work that only this host
+                has is then lost to the set.
         """
 
     def promote(self, name: str, host: str, *, timeout: Seconds = 30.0) -> ReplicaSetInfo:
         """Makes `host` the primary."""
 
     def recover(
-        self, name: str, host: str | None = None, *, timeout: Seconds = 600.0
+        self, name: str, host: str | None = None, *, force: bool = False, timeout: Seconds = 600.0
     ) -> ReplicaSetInfo:
         """Restarts a set whose quorum is lost for good, with one survivor as its only host.
 
@@ -77,6 +78,8 @@ class Replicas:
 
         Args:
             host: The survivor. By default, the host with the most recent log.
+            force: Recovers although another survivor has a better replica, which otherwise raises
+                `Invalid`, or a running host does not report its replica (`Unreachable`).
         """
 
     def dissolve(self, name: str, heir: str, *, timeout: Seconds = 600.0) -> None:

@@ -69,6 +69,12 @@ bool cancel_queue_move(const QueueObject& self, const py::object& timeout) {
   return waiting([&] { return queues.cancel_move(self.name, wait); });
 }
 
+void remove_queue(const QueueObject& self, const py::object& timeout, bool force) {
+  auto queues = self.host->queues();
+  const auto wait = to_millis(timeout, "timeout");
+  waiting([&] { return queues.remove(self.name, force, wait); });
+}
+
 py::object purge_queue(const QueueObject& self, const py::object& timeout) {
   return to_tally(with_name<&Queues::purge>(self, timeout));
 }
@@ -103,7 +109,7 @@ void bind_queues(py::module_& module) {
            py::arg("timeout") = py::none())
       .def("cancel_move", cancel_queue_move, py::arg("timeout") = py::none())
       .def("purge", purge_queue, timeout)
-      .def("remove", with_name<&Queues::remove>, timeout)
+      .def("remove", remove_queue, timeout, py::kw_only(), py::arg("force").noconvert() = false)
       .def("__repr__",
            [](const QueueObject& self) { return "<headrace.Queue " + self.name + ">"; });
   py::class_<QueuesObject>(module, "Queues")

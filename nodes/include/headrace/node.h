@@ -122,6 +122,9 @@ struct NodeOptions {
   // Set this if `data` was moved or restored and no other copy of it is running. The node then
   // skips the duplicate-identity check at start-up (docs/operations/storage.md).
   bool moved = false;
+  // Start although `data` is a backup, or although the store is new and takes the name and address
+  // of a stopped store that has unfinished work. Otherwise open() fails with kInvalid.
+  bool force = false;
 
   // docs/operations/security.md explains the following options.
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that

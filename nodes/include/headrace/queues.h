@@ -31,7 +31,9 @@ class Queues {
   Result<ParamSet> declare(std::string name, ParamSet options, bool replace = false,
                            Millis timeout = Millis{30000});
   // Removes the queue. Its jobs continue in the queues that then match their topics.
+  // kInvalid: waiting jobs would lose their order there. `force` accepts that.
   Result<void> remove(const std::string& name, Millis timeout = Millis{30000});
+  Result<void> remove(const std::string& name, bool force, Millis timeout = Millis{30000});
 
   // Starts no more jobs of the queue until resume(). Running jobs continue.
   Result<void> suspend(std::string name, Millis timeout = Millis{30000});
@@ -49,7 +51,8 @@ class Queues {
   // home and has all of the queue's jobs. See docs/guides/cluster-queues.md.
   // - kTimeout: a move that has begun continues, until it completes or you call cancel_move().
   // - kUnreachable: the old or the new home is offline, or the move was cancelled. If the old home
-  //   is offline, `force` moves the queue without the jobs that are stored there.
+  //   is offline, `force` moves the queue without the jobs that are stored there. If the old
+  //   home is online, `force` has no effect, so the queue keeps its order and limits.
   // - kFull: the new home's disk is full, so the queue stays at its old home.
   // - kInvalid: the queue's `scope` is not "cluster". kNotFound: no node with a store matches `to`.
   Result<void> move(const std::string& name, const std::string& to, bool force = false,

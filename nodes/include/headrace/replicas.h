@@ -69,8 +69,7 @@ class Replicas {
 
   // Creates a set on one to five running nodes with a data directory, and waits until it works.
   // Does nothing if the set exists with these hosts. kInUse: the name or a host is taken.
-  // kUnreachable: a node that the hosts join has never answered, so it may host such a set. That is
-  // only a warning for three or more hosts, and for a host that knows no other store.
+  // kUnreachable: a node that the hosts join has never answered, so it may host such a set.
   Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
                                 Millis timeout = Millis{60000});
   Result<ReplicaSetInfo> create_with(const std::string& name, const std::vector<std::string>& hosts,
@@ -82,8 +81,9 @@ class Replicas {
                              Millis timeout = Millis{600000});
   Result<ReplicaSetInfo> add_with(const std::string& name, const std::string& host,
                                   AddHostOptions options, Millis timeout = Millis{600000});
-  // Removes a host, which may be offline. kInvalid: the other hosts would be no quorum. With
-  // `force`, a running host whose set has no primary leaves the set without asking the others.
+  // Removes a host, which may be offline. kInvalid: the other hosts would be no quorum, or the host
+  // is offline and may have the last intact replica. `force` accepts the loss of that replica. With
+  // `force`, a running host whose set has no primary also leaves the set without asking the others.
   Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host,
                                 bool force = false, Millis timeout = Millis{30000});
   // Makes that host the primary.
@@ -92,8 +92,11 @@ class Replicas {
   // For a set whose quorum is lost permanently: restarts the set with one surviving host as its
   // only host. Work that only the lost hosts had is lost. An empty `host` means the surviving host
   // with the most recent log. The warnings say which host was chosen, and what may be lost.
-  // kInvalid: the set has a primary.
+  // kInvalid: the set has a primary, or another survivor has a better replica than `host`.
+  // kUnreachable: a running host does not report its replica. `force` skips the comparison.
   Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host = {},
+                                 Millis timeout = Millis{600000});
+  Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host, bool force,
                                  Millis timeout = Millis{600000});
   // Hands the set's jobs and queues over to the successor node `heir`, and ends the set.
   Result<void> dissolve(const std::string& name, const std::string& heir,

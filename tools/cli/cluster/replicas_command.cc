@@ -5,14 +5,12 @@
 #include <future>
 #include <iostream>
 
-#include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/settings/retirement_record.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/replica_change.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/daemon/status/status_single_disk.h"
-#include "nodes/threads/poll.h"
 #include "tools/cli/cluster/replica_json.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/confirmation.h"
@@ -266,61 +264,17 @@ int run_replicas_add(const Arguments& arguments) {
   });
 }
 
-// Returns the warning about a change to the set, or "" if the survey shows no risk.
-using FindRisk =
-    std::function<std::string(const control::ReplicaSurvey&, const control::SurveyedSet&)>;
-
-// Waits a while for each live host of the set that is slow to answer or still opens its replica.
-// A risk can be hidden in that host's view, so a missing view is a reason for a warning too.
-std::string find_risk(const Client& client, const std::string& name, const FindRisk& find) {
-  const std::string unchecked = "cannot check whether this command loses work: ";
-  runtime::Poll poll(Millis{100}, runtime::mono_now() + std::chrono::seconds{10});
-  for (;;) {
-    const auto survey = control::survey_replicas({client::connection_of(client), Millis{5'000}});
-    // A role that may not see the replicas may not change them either, which the change reports.
-    if (!survey && survey.error().code == Code::kForbidden) return {};
-    if (!survey) return unchecked + survey.error().message;
-    const auto* set = control::find_set(*survey, name).value_or(nullptr);
-    if (set == nullptr) return {};  // The change reports the unknown name.
-    const auto awaited = std::ranges::find_if(set->info.hosts, [&](const ReplicaInfo& host) {
-      if (const auto* view = survey->view(host.id)) return replica::is_opening(*view);
-      const Member* member = survey->member(host.id);
-      return member != nullptr && member->state == "alive";
-    });
-    if (awaited == set->info.hosts.end()) return find(*survey, *set);
-    if (poll.pause()) continue;
-    const auto risk = find(*survey, *set);
-    return !risk.empty()
-               ? risk
-               : unchecked + "the host " + cell(awaited->name) +
-                     " is running, but has not reported its replica within 10 s; try again later";
+// Makes a change that can lose work. If it is refused for that reason, a terminal may confirm it.
+int change_with_consent(const Options& options, ReplicaChange& change, const std::string& deed,
+                        const std::function<Result<ReplicaSetInfo>()>& attempt) {
+  if (options.has("yes")) change.accept_loss();
+  auto set = attempt();
+  if (needs_consent(set)) {
+    if (const auto code = confirm_harm(options, set.error(), deed)) return *code;
+    change.accept_loss();
+    set = attempt();
   }
-}
-
-// Returns nothing to continue, or else the command's exit code.
-std::optional<int> confirm_risk(const Options& options, const std::string& risk,
-                                const std::string& deed) {
-  if (risk.empty()) return {};
-  print_warning(risk);
-  return confirm_at_terminal(options, deed);
-}
-
-// The set itself refuses this for a host that is online. It cannot judge an offline host's replica.
-std::string risk_of_removal(const control::ReplicaSurvey& survey, const control::SurveyedSet& set,
-                            const std::string& host) {
-  if (!set.has_primary()) return {};
-  const auto leaving = control::find_set_host(set.info, host);
-  // An offline host has a trouble if it is known to have lost its data directory.
-  if (!leaving || leaving->state != "offline" || !leaving->trouble.empty()) return {};
-  const auto is_intact = [&](const call::ReplicaView::Host& other) {
-    const call::ReplicaView* own = survey.view(other.id, set.info.id);
-    return own != nullptr && replica::is_intact(*own) && !other.damaged &&
-           (other.id == set.view.primary || !replica::has_found_damage(*own));
-  };
-  if (std::ranges::any_of(set.view.hosts, is_intact)) return {};
-  return cell(host) + " is offline, and may have the last intact replica of " +
-         cell(set.info.name) + "; without that replica, the damaged jobs are lost; if " +
-         cell(host) + " can return, start it instead";
+  return tell_replica_set(options, set);
 }
 
 int run_replicas_remove(const Arguments& arguments) {
@@ -330,27 +284,25 @@ int run_replicas_remove(const Arguments& arguments) {
       "jobs, and NODE continues to use the set. The command refuses if the remaining hosts that "
       "are online would not be a majority. If NODE is online and intact, damaged hosts do not "
       "count for that majority. If NODE is offline and may have the last intact replica, the "
-      "command warns, and asks at a terminal.");
+      "command asks at a terminal, and otherwise needs --yes.");
   options.positional("name");
   options.positional("host");
   options.add()("force",
                 "If the set has no primary, make the running host NODE leave without asking the "
                 "other hosts. NODE then no longer counts for a quorum or a recovery, so work that "
-                "only NODE has is lost to the set.")("yes,y", "Do not ask for confirmation.");
+                "only NODE has is lost to the set.")(
+      "yes,y", "Remove NODE although it may have the last intact replica.");
   declare_replica_change(options, "30s");
   options.example("headrace replicas remove main birch");
   if (const auto code = options.parse(arguments)) return *code;
-  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
-    const auto name = options.text("name");
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     const auto host = options.text("host");
-    const auto risk = find_risk(client, name, [&](const auto& survey, const auto& set) {
-      return risk_of_removal(survey, set, host);
+    return change_with_consent(options, change, "remove " + cell(host), [&] {
+      auto set = change.remove(options.text("name"), host, options.has("force"));
+      if (set && !options.json())
+        std::cout << cell(host) << " does not host " << cell(set->name) << " now\n";
+      return set;
     });
-    if (const auto code = confirm_risk(options, risk, "remove " + cell(host))) return *code;
-    const auto set = change.remove(name, host, options.has("force"));
-    if (set && !options.json())
-      std::cout << cell(host) << " does not host " << cell(set->name) << " now\n";
-    return tell_replica_set(options, set);
   });
 }
 
@@ -368,23 +320,6 @@ int run_replicas_promote(const Arguments& arguments) {
   });
 }
 
-// Another surviving host may have a better replica than `host`.
-std::string risk_of_recovery(const control::ReplicaSurvey& survey, const control::SurveyedSet& set,
-                             const std::string& host) {
-  if (set.has_primary()) return {};
-  const auto named = control::find_set_host(set.info, host);
-  const auto best = control::plan_recovery(survey, set, "");
-  if (!named || !best) return {};
-  const call::ReplicaView* own = survey.view(named->id, set.info.id);
-  const call::ReplicaView* other = survey.view(best->host.id, set.info.id);
-  if (own == nullptr || other == nullptr || own == other || own->generation != other->generation ||
-      replica::is_opening(*own))
-    return {};
-  if (replica::is_intact(*own) && replica::most_recent_log({own, other}) == own) return {};
-  return cell(best->host.name) + " has a better replica than " + cell(host) +
-         ", so this recovery can lose more work; leave out NODE to use the best replica";
-}
-
 int run_replicas_recover(const Arguments& arguments) {
   Options options(
       "replicas recover", "NAME [NODE] --force [OPTION...]",
@@ -397,7 +332,8 @@ int run_replicas_recover(const Arguments& arguments) {
   options.positional("name");
   options.rest("host");
   options.add()("force", "Accept that recent work may be lost. Required.")(
-      "yes,y", "Do not ask at a terminal if another survivor has a better replica than NODE.");
+      "yes,y",
+      "Recover although another survivor has a better replica, or does not report its replica.");
   declare_replica_change(options, "10m");
   options.example("headrace replicas recover main --force");
   if (const auto code = options.parse(arguments)) return *code;
@@ -408,16 +344,11 @@ int run_replicas_recover(const Arguments& arguments) {
         "a recovery loses the work that only the missing hosts have; if those hosts are lost for "
         "good, pass --force");
   }
-  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
-    const auto name = options.text("name");
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     const auto host = hosts.empty() ? "" : hosts.front();
-    if (!host.empty()) {
-      const auto risk = find_risk(client, name, [&](const auto& survey, const auto& set) {
-        return risk_of_recovery(survey, set, host);
-      });
-      if (const auto code = confirm_risk(options, risk, "recover from " + cell(host))) return *code;
-    }
-    return tell_replica_set(options, change.recover(name, host));
+    const auto deed = host.empty() ? "recover the set" : "recover from " + cell(host);
+    return change_with_consent(options, change, deed,
+                               [&] { return change.recover(options.text("name"), host); });
   });
 }
 

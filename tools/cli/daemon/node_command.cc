@@ -1,12 +1,13 @@
 // `headrace node`: a daemon.
+#include "nodes/runtime/start_checks.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/daemon/node_check.h"
 #include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/daemon/node_options.h"
 #include "tools/cli/daemon/node_plan.h"
 #include "tools/cli/daemon/node_run.h"
 #include "tools/cli/log_options.h"
-#include "tools/cli/store/unused_backup.h"
 #include "transport/system/file_limit.h"
 
 namespace headrace::cli {
@@ -28,9 +29,10 @@ int run_node(const Arguments& arguments) {
   if (const auto set = writer.apply(options); !set) return options.wrong(set.error().message);
   writer.set_node(plan->node.name);
   plan->log = writer.sink();
-  if (!plan->node.moved) {
-    if (const auto code = confirm_start_on_backup(plan->data, writer.log(), !options.has("yes")))
-      return *code;
+  if (const auto good = runtime::check_is_no_backup(plan->data);
+      !good && !plan->node.moved && !plan->node.force) {
+    if (const auto code = confirm_harm(options, good.error(), "start on this backup")) return *code;
+    plan->node.force = true;
   }
   transport::raise_file_limit();  // for its peers and clients
   if (options.has("retire")) return retire(std::move(*plan), options);

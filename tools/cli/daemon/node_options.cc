@@ -36,7 +36,9 @@ void declare_node(Options& options) {
   add("check",
       "Validate the options and the file, and start nothing. If the daemon is running, "
       "also print what a reload would change.");
-  add("yes,y", "Do not ask at a terminal before --retire, or before a start on a backup.");
+  add("yes,y",
+      "Start although the data directory is a backup, or is new and takes the name and address of "
+      "a stopped store with unfinished work. Do not ask before --retire.");
   add("name", text_value("NAME"),
       "Display name. Default: the last name, or else two words from the node's ID.");
 
@@ -140,6 +142,7 @@ Result<NodeOptions> node_options(const Options& options) {
   node.join = options.all("join");
   if (const auto read = read_security(options, node); !read) return fail(read.error());
   node.moved = options.has("moved");
+  node.force = options.has("yes");
   node.lan = options.has("lan");
   node.beacon = !options.has("no-beacon");
   const auto port = options.number("beacon-port", 0, UINT16_MAX);

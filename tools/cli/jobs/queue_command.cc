@@ -2,10 +2,13 @@
 #include <iostream>
 
 #include "core/base/shell_word.h"
+#include "core/base/timers/calls.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
+#include "nodes/client/connection.h"
+#include "nodes/control/queue_risks.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/confirmation.h"
 #include "tools/cli/events/selector_hints.h"
@@ -257,19 +260,6 @@ int tell_cancelled(const Options& options, const Result<bool>& cancelled, const 
   return kDone;
 }
 
-// Returns the present home if it is online and all stores answer, so that a normal move would work.
-// A forgotten home is not among the offline stores, and a new node may have taken its name.
-std::string home_that_needs_no_force(Client& client, const std::string& name) {
-  const auto setting = client.get_setting("$home." + name);  // PlacementTable writes this record.
-  const auto* record = setting ? setting->value.get_if<ParamSet>() : nullptr;
-  if (record == nullptr || record->contains("next") || record->contains("waits")) return {};
-  const auto members = client.members().value_or(std::vector<Member>());
-  const auto home = find_member(members, record->get<std::string>("node").value_or(""));
-  if (!home || !is_live(*home)) return {};
-  const auto report = client.queues().show(name, Millis{3'000});
-  return report && report->away.empty() ? home->name : "";
-}
-
 int run_queue_move(const Arguments& arguments) {
   Options options("queue move", "NAME (HOME | --cancel) [OPTION...]",
                   "Make the node HOME the home of a cluster queue, and wait until the queue's jobs "
@@ -279,8 +269,9 @@ int run_queue_move(const Arguments& arguments) {
   auto add = options.add();
   add("force",
       "Move although the old home is offline. Its jobs wait there until it returns, and then run "
-      "out of order. If all stores are online, the command warns, and asks at a terminal.");
-  add("yes,y", "Do not ask for confirmation.");
+      "out of order. If the old home is online, the command asks at a terminal, and otherwise "
+      "needs --yes.");
+  add("yes,y", "With --force, force the move although the old home is online.");
   add("cancel", "Undo the move that is in progress, and wait until the jobs are back.");
   add("timeout", text_value("DURATION"),
       "Stop waiting after this long, with exit code 3. The move continues.");
@@ -301,15 +292,18 @@ int run_queue_move(const Arguments& arguments) {
   auto queues = client->queues();
   const auto name = options.text("name");
   if (cancel) return tell_cancelled(options, queues.cancel_move(name, timeout), name);
-  if (const auto home = options.has("force") ? home_that_needs_no_force(*client, name) : "";
-      !home.empty() && home != homes.front()) {
-    print_warning("the home " + printable(home) +
-                  " is online, and a forced move can break the order, limits and deduplication of "
-                  "queue " +
-                  name + "; a move without --force keeps them");
-    if (const auto code = confirm_at_terminal(options, "force the move")) return *code;
+  const auto target = client::connection_of(*client);
+  if (options.has("force") && !options.has("yes") && job::check_queue_name(name)) {
+    const auto needed =
+        control::check_force_is_needed({target, timers::kCallTimeout}, name, homes.front());
+    if (needs_consent(needed)) {
+      if (const auto code = confirm_harm(options, needed.error(), "force the move")) return *code;
+    } else if (!needed) {
+      return ended(options, needed.error());
+    }
   }
-  const auto moved = queues.move(name, homes.front(), options.has("force"), timeout);
+  const auto moved =
+      control::move_queue(target, name, homes.front(), options.has("force"), timeout);
   const int code = tell_done(options, moved, "moved", name);
   return !moved && moved.error().code == Code::kTimeout ? kNotInTime : code;
 }
@@ -336,11 +330,20 @@ int run_queue_purge(const Arguments& arguments) {
 int run_queue_remove(const Arguments& arguments) {
   Options options(
       "queue remove", "NAME [OPTION...]",
-      "Remove a queue. Its unfinished jobs continue in the queues that then match their topics.");
+      "Remove a queue. Its unfinished jobs continue in the queues that then match their topics. "
+      "If waiting jobs would lose their order there, the command asks at a terminal, and otherwise "
+      "needs --yes.");
   options.example("headrace queue remove render");
   options.positional("name");
+  options.add()("yes,y", "Remove the queue although its waiting jobs lose their order.");
   return with_queues(options, arguments, [&](Queues& queues) {
-    return tell_done(options, queues.remove(options.text("name")), "removed", options.text("name"));
+    const auto name = options.text("name");
+    auto removed = queues.remove(name, options.has("yes"));
+    if (needs_consent(removed)) {
+      if (const auto code = confirm_harm(options, removed.error(), "remove " + name)) return *code;
+      removed = queues.remove(name, true);
+    }
+    return tell_done(options, removed, "removed", name);
   });
 }
 

@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -10,10 +11,11 @@
 #include <utility>
 #include <vector>
 
+#include "nodes/runtime/start_checks.h"
 #include "nodes/storage/data_directory.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/help_page.h"
-#include "tools/cli/store/unused_backup.h"
 #include "transport/system/programs.h"
 
 namespace headrace::cli {
@@ -87,9 +89,15 @@ int run_worker(const Arguments& arguments) {
     show_help(worker_manual_page());
     return kDone;
   }
-  if (const auto data = data_of_worker(arguments); !data.empty()) {
-    const auto warn = [](LogCode /*code*/, const std::string& text) { print_warning(text); };
-    if (const auto code = confirm_start_on_backup(data, warn, true)) return *code;
+  Arguments passed = arguments;
+  // Without an answer from a terminal, the worker's node refuses the backup.
+  const auto is_yes = [](const std::string& word) { return word == "--yes" || word == "-y"; };
+  if (const auto data = data_of_worker(arguments);
+      !data.empty() && can_ask() && std::ranges::none_of(arguments, is_yes)) {
+    if (const auto good = runtime::check_is_no_backup(data); !good) {
+      if (const auto code = ask_about_harm(good.error(), "start on this backup")) return *code;
+      passed.emplace_back("--yes");
+    }
   }
   std::string tried;
   for (const auto& python : python_interpreters()) {
@@ -99,7 +107,7 @@ int run_worker(const Arguments& arguments) {
       tried += (tried.empty() ? "" : ", ") + python;
       continue;
     }
-    return execute({python, "-m", "headrace", "worker"}, arguments);
+    return execute({python, "-m", "headrace", "worker"}, passed);
   }
   return failure({Code::kNotFound,
                   "the worker needs the Python package headrace, but " +

@@ -69,11 +69,11 @@ std::optional<int> confirm_several_keys(const Options& options, const std::strin
         ++valid;
     }
   }
-  if (valid < 2) return {};
-  print_warning(shown(word) + " names " + std::to_string(valid) +
-                " valid credentials, including the newest; to revoke only one, give its key from "
-                "\"headrace keys --json\"");
-  return confirm_at_terminal(options, "revoke all of them");
+  if (valid < 2 || options.has("yes")) return {};
+  const auto harm = shown(word) + " names " + std::to_string(valid) +
+                    " valid credentials, including the newest; to revoke only one, give its key "
+                    "from \"headrace keys --json\"; to revoke all of them, pass --yes";
+  return confirm_harm(options, {Code::kInvalid, harm}, "revoke all of them");
 }
 
 Result<RecordedRevocation> record_revocation(const Options& options, const std::string& word) {
@@ -223,7 +223,7 @@ int run_revoke(const Arguments& arguments) {
                 "NAME would revoke a new credential of that name.")(
       "timeout", text_value("DURATION")->default_value("15s"),
       "Wait this long for the running members to confirm.")(
-      "yes,y", "Do not ask at a terminal before revoking several credentials with one name.");
+      "yes,y", "If NAME has several valid credentials, revoke all of them without asking.");
   declare_authority(options, false);
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;

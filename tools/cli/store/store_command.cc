@@ -18,7 +18,6 @@
 #include "tools/cli/store/store_restore.h"
 #include "tools/cli/store/store_salvage.h"
 #include "tools/cli/store/stored_jobs.h"
-#include "tools/cli/store/unused_backup.h"
 #include "transport/system/file_limit.h"
 
 namespace headrace::cli {
@@ -53,7 +52,7 @@ int run_store_backup(const Arguments& arguments) {
       "machine, while the node runs or is stopped. The copy holds all jobs, settings "
       "and registrations as they were at one moment. The copy of a replica set's host "
       "includes the replica, and so the set's jobs. The command waits until a running host "
-      "has caught up with its set, and warns if the host does not.\n\n"
+      "has caught up with its set, and fails if the host does not.\n\n"
       "Name the data directory with --data, --config or --node. The copy includes the "
       "node's private key and is the same node, so never run both. To use the copy, "
       "see \"headrace store restore\".");
@@ -62,10 +61,13 @@ int run_store_backup(const Arguments& arguments) {
   auto add = options.group("At a host of a replica set");
   add("timeout", text_value("DURATION")->default_value("10s"),
       "How long to wait for the host to catch up.");
-  add("require-fresh", "Make no backup, and exit with 1, if the host does not catch up.");
+  add("yes,y", "Make the backup although the host has not caught up.");
+  add("require-fresh", "Make no backup if the host does not catch up. This is the default.");
   options.reaches_node();
   options.example("headrace store backup /backup/monday --config /etc/headrace/node.toml");
   if (const auto code = options.parse(arguments)) return *code;
+  if (options.has("yes") && options.has("require-fresh"))
+    return options.wrong("give either --yes or --require-fresh");
   const auto data = data_to_back_up(options);
   if (!data) return ended(options, data.error());
   const auto target = runtime::data_directory(options.text("dir"));
@@ -77,9 +79,10 @@ int run_store_backup(const Arguments& arguments) {
   using State = ReplicaFreshness::State;
   auto freshness = await_fresh_replica(*data, began, *patience);
   const auto check_fresh = [&]() -> Result<void> {
-    if (freshness.state != State::kBehind || !options.has("require-fresh")) return {};
+    if (freshness.state != State::kBehind || options.has("yes")) return {};
     return fail(Code::kUnreachable,
-                "no backup was made: " + freshness.warning() + "; back up another host");
+                "no backup was made: " + freshness.warning() +
+                    "; back up another host, or pass --yes to accept a stale backup");
   };
   if (const auto fresh = check_fresh(); !fresh) return failure(fresh.error());
   std::optional<BackupInfo> replica;

@@ -114,6 +114,7 @@ def _open_store(
     shared = _shared_keywords(options)
     keywords = shared | _own_keywords(options)
     keywords["replica_listen"] = options.replica_listen
+    keywords["force"] = options.yes
     keywords |= {"listen": _listen_endpoint(options, client_endpoint), "private": True}
     try:
         node = Node(data=options.data, cluster=cluster or "default", **keywords)

@@ -47,6 +47,7 @@ class Options:
     wait: float
     owner: str | None
     data: str | None
+    yes: bool
     database: list[str]
     database_order: Literal["table", "destination"]
     database_password_file: str | None
@@ -308,6 +309,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
     )
     add("--owner", metavar="NAME", help="The replica set or node that stores the added jobs.")
     add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
+    flag(
+        "-y",
+        "--yes",
+        help="Start although --data is a backup, or is new and takes the name and address of a "
+        "stopped store with unfinished work.",
+    )
     repeated("--database", metavar="URL", help="Relay an outbox: sqlite:FILE or postgresql://...")
     add(
         "--database-order",

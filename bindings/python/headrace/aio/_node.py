@@ -51,6 +51,7 @@ class NodeOptions(TypedDict, total=False):
     keep_results_count: int
     parallel: int | None
     moved: bool
+    force: bool
     credential: str | os.PathLike[str] | None
     migrate: bool
     private: bool
