@@ -3,6 +3,7 @@
 # A second run keeps the credentials, and replaces the token.
 set -eu
 export XDG_CONFIG_HOME="$PWD/authority"
+export HEADRACE_ALLOW_PLAIN_AUTHORITY=1 # No container that runs jobs sees the authority.
 
 issue() { # service, options of keygen...
   [ -f "$1/credential" ] || headrace keygen "$@" --output "$1/credential" >/dev/null

@@ -122,6 +122,9 @@ The default is `$XDG_STATE_HOME`, or else `$HOME/.local/state`. |
 takes precedence. |
 | `HEADRACE_AUTHORITY` | `pair`, `keygen`, `keys`, `revoke`, `authority` | The folder of the \
 authority, as with `--authority`. |
+| `HEADRACE_ALLOW_PLAIN_AUTHORITY` | All | The value `1` lets jobs run beside an \
+[authority without a passphrase](../operations/security.md#protect-the-authority), and turns off \
+the question for a new authority's passphrase. |
 | `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
 | `HEADRACE_BEACON` | All | The UDP port of the [discovery beacon](../operations/network.md), or \
 `off`. The default is 7420. A port given in the node's options takes precedence. |
