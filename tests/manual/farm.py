@@ -88,7 +88,7 @@ class Farm:
 
     def pair(self, newcomer):
         terminal = self.reader.terminal("", "anvil")
-        terminal.start("headrace pair --protect")
+        terminal.start("headrace pair --cluster farm")
         line = rf"headrace pair \S+ {PAIRING_CODE}"
         self.run(newcomer, terminal.wait_until(lambda: re.search(line, terminal.unread), line)[0])
         assert terminal.finish() == 0, terminal.unread

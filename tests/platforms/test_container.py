@@ -118,6 +118,7 @@ def token(image, tmp_path_factory):
 def test_the_image_is_small_and_no_layer_has_settings_of_this_machine():
     described = inspect(IMAGE)
     assert described["Size"] < 250e6
+    assert list(described["Config"]["Volumes"]) == ["/data"]
     settings = json.dumps([described["Config"], described["History"]]).lower()
     assert not [word for word in ("_proxy", "pip_", "ccache", str(ROOT)) if word in settings]
     unwanted = ("mnt/", "src/", "usr/local/share/ca-cert", "etc/pip", "etc/resolv", "etc/hostname")

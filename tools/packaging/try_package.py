@@ -168,7 +168,8 @@ def try_sysroot() -> None:
 
 def try_encryption() -> None:
     """Checks that the package's ZeroMQ has CURVE."""
-    output_of(PROGRAM, "keygen", "shop", XDG_CONFIG_HOME=os.path.abspath("keys"))
+    keys = {"XDG_CONFIG_HOME": os.path.abspath("keys"), "HEADRACE_ALLOW_PLAIN_AUTHORITY": "1"}
+    output_of(PROGRAM, "keygen", "shop", **keys)
     with headrace.Node(data="secure", credential="shop.cred") as node:
         output_of(
             PROGRAM, "job", "add", "shop", "--credential", "shop.cred", "--node", node.endpoint

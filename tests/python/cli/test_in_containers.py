@@ -39,28 +39,28 @@ def test_sigterm_ends_a_waiting_command(store, words):
 
 
 @pytest.mark.parametrize(
-    ("mode", "group", "mount", "message"),
+    ("mode", "group", "mount", "name", "starts"),
     [
-        (0o440, 0, "rw", "warning: option --token-file: the members of group 0"),
-        (0o444, 4242, "ro", "warning: option --token-file: all users"),
-        (0o444, 0, "rw", "chmod 600"),
-        (0o440, 4242, "rw", "chmod 600"),
-        (0o440, 4242, "ro", "mount it with the mode 0400"),
+        (0o440, 4242, "rw", "token", True),
+        (0o444, 4242, "ro", "token", True),
+        (0o444, 0, "rw", "token", False),
+        (0o446, 0, "ro", "token", False),
+        (0o444, 0, "ro", "etc/token", False),  # As in the sandbox of a service.
     ],
 )
-def test_the_console_takes_a_mounted_secret(store, tmp_path, mode, group, mount, message):
-    file = tmp_path / "token"
+def test_the_console_takes_a_mounted_secret(store, tmp_path, mode, group, mount, name, starts):
+    file = tmp_path / name
+    file.parent.mkdir(exist_ok=True)
     file.write_text("a" * 16)
     os.chown(file, 0, group)
     file.chmod(mode)
     script = f'mount --bind "$0" "$0"; mount -o remount,bind,{mount} "$0"; exec "$@"'
     console = PROGRAM, "console", "--http", "0", "--token-file", file, "--node", store.endpoint
     with Process(["unshare", "--mount", "sh", "-ec", script, tmp_path, *console]) as process:
-        process.wait_for_log(message)
-        if "warning" in message:
-            assert process.line().startswith("http://")
+        if starts:
+            assert process.line().startswith("http://") and "warning" not in process.log()
         else:
-            assert process.wait() == 1
+            assert process.wait() == 1 and "chmod 600" in process.log()
 
 
 @pytest.mark.parametrize("file_system", ["overlay", "volume"])

@@ -86,7 +86,7 @@ def test_the_authority_with_a_passphrase_lists_and_issues_credentials(data, gate
         ("stolen", "node", None, True),
     ]
     assert json.loads(run("authority", "show", "--json", **authority).stdout)["protected"]
-    run("keygen", "new", "--passphrase-file", "passphrase", **authority)
+    run("keygen", "new", "--cluster", "farm", "--passphrase-file", "passphrase", **authority)
     with connect(gate, data, "new") as new:
         assert [member.credential for member in new.members()] == ["gate"]
 

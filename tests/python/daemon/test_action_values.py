@@ -116,6 +116,8 @@ def test_a_wrong_setting_is_explained(daemon: Daemon, settings: list[str], words
 
 def test_secrets_in_headers_are_sent_but_never_shown(tmp_path: pathlib.Path) -> None:
     token, body = tmp_path / "token", tmp_path / "body"
+    token.touch(0o600)
+    body.touch(0o600)
     token.write_text("Authorization: Bearer s3cret-1\r\n")
     body.write_text('{"key": "s3cret-2", "n": {n}}\n')
     with WebServer() as web:

@@ -245,12 +245,16 @@ def test_a_command_gets_the_event_and_prints_into_the_daemons_log(runner: Daemon
 
 def test_a_command_gets_an_event_of_any_size_whole(runner: Daemon, tmp_path: pathlib.Path) -> None:
     part, whole = tmp_path / "part", tmp_path / "whole"
-    register(runner, "big", "exec", f'command=cat "$HEADRACE_EVENT" >{part}; mv {part} {whole}')
+    command = f'command=cat "$HEADRACE_EVENT" >{part}; mv {part} {whole}'
+    register(runner, "big", "exec", command, "allow-omitted=true")
+    strict = register(runner, "big", "exec", f"command=touch {tmp_path / 'ran'}")
     text = "x" * 300_000  # more than the system takes in a variable
     with headrace.Node(join=[runner.endpoint]) as node:
-        wait_for(lambda: node.match_count("big"))
+        wait_for(lambda: node.match_count("big") == 2)
         node.publish("big", {"k": text}, text.encode(), headers={"trace": "7"})
         wait_for(whole.exists)
+    assert "HEADRACE_PARAM_k" in wait_for(lambda: row(runner, strict)["error"])
+    assert not (tmp_path / "ran").exists()
     event = json.loads(whole.read_text())
     assert (event["params"], event["payload"]) == ({"k": text}, text)
     assert event["headers"] == {"trace": "7"}

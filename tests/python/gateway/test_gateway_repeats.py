@@ -147,14 +147,16 @@ def test_the_next_store_takes_over_from_a_store_that_is_gone(stores, end):
 
 
 @pytest.mark.ci
-def test_a_new_gateway_guesses_the_store_if_its_first_node_is_gone_and_no_store_is_missing(stores):
+def test_a_new_gateway_guesses_no_store_if_its_first_node_is_gone(stores):
     second = stores.second.endpoint
     stores.enter_context(Daemon("--data", stores.folder / "third", "--join", second))
+    with headrace.connect(second) as client:
+        wait_for(lambda: sum(member.has_store for member in client.members()) == 3)
     nodes = f"{reserved_endpoint()},{second}"
     with Gateway(stores.folder / "tokens", nodes) as gateway:
-        wait_for(lambda: charge(gateway.caller(stores.secret)) == 200, 60, interval=0.5)
-        gateway.wait_for_log("go to the store second")
-    assert stores.count("second") == 1
+        assert charge(gateway.caller(stores.secret)) == 503
+        gateway.wait_for_log("--owner")
+    assert stores.count("second") == 0
 
 
 @pytest.mark.ci

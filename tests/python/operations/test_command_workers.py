@@ -113,7 +113,9 @@ def test_bad_exit_codes_are_refused(codes):
 
 
 def test_a_parameter_keeps_its_variable_from_one_with_a_similar_name(node):
-    with worker(node, "echo $HEADRACE_PARAM_a_b $HEADRACE_PARAM_c_d $HEADRACE_OMITTED"):
+    with worker(
+        node, "echo $HEADRACE_PARAM_a_b $HEADRACE_PARAM_c_d $HEADRACE_OMITTED", "--allow-omitted"
+    ):
         job = node.jobs.add("work.a", {"a-b": "dash", "a_b": "exact", "c.d": "dot"})
         assert job.result(DEADLINE) == "exact dot 1\n"
 
@@ -186,7 +188,7 @@ def test_a_worker_waits_for_its_daemon(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("command", "warns"),
+    ("command", "is_refused"),
     [
         (["echo", "-n", "$HEADRACE_PARAM_frame"], True),
         (["echo", "frame-${HEADRACE_PARAM_frame}.exr"], True),
@@ -194,20 +196,35 @@ def test_a_worker_waits_for_its_daemon(tmp_path):
         (["echo", "host", "render $HEADRACE_PARAM_frame"], False),
     ],
 )
-def test_a_variable_without_a_shell_is_named(
-    node: headrace.Node, command: list[str], warns: bool
+def test_a_variable_without_a_shell_is_refused(
+    node: headrace.Node, command: list[str], is_refused: bool
 ) -> None:
     with Program("job", "run", "work", *at(node), "--", *command) as program:
-        program.wait_for_log("runs the jobs at")
-        assert ("without a shell" in program.log()) == warns
+        if is_refused:
+            assert program.wait() == 2 and "without a shell" in program.log()
+        else:
+            program.wait_for_log("runs the jobs at")
 
 
-def test_the_log_names_a_used_variable_that_is_too_large(node: headrace.Node) -> None:
-    large = "x" * 200_000
-    with worker(node, 'printf %s "$HEADRACE_PARAM_text$HEADRACE_PARAM_n"'):
-        used = node.jobs.add("work.a", {"text": large, "n": 1})
-        unused = node.jobs.add("work.a", {"tex": large, "n": 2})
-        assert results([used, unused]) == ["1", "2"]
-    (line,) = used.info().log
-    assert "HEADRACE_PARAM_text is not set" in line
-    assert not unused.info().log
+def test_a_job_is_given_up_if_a_variable_would_lack_its_value(node: headrace.Node) -> None:
+    half = "x" * 100_000
+    unfit = [{"a": half * 2}, {"a": half * 20}, {"a": half, "b": half}, {"a": "a\0b"}]
+    with worker(node, 'printf %s "$HEADRACE_PARAM_a" | wc -c'):
+        assert node.jobs.add("work.a", {"a": half}).result(DEADLINE) == "100000\n"
+        for params in unfit:
+            job = node.jobs.add("work.a", params)
+            with pytest.raises(headrace.JobFailed, match="HEADRACE_PARAM.*--allow-omitted"):
+                job.result(DEADLINE)
+            assert job.info().state == "GIVEN_UP"
+
+
+@pytest.mark.parametrize("allows", [False, True])
+def test_a_consumer_of_the_daemon_reads_large_parameters_only_if_allowed(tmp_path, allows):
+    entry = consume("exec", command='wc -c <"$HEADRACE_PARAMS_FILE"', **{"allow-omitted": allows})
+    with Daemon(*with_file(tmp_path, entry)) as daemon, headrace.connect(daemon.endpoint) as client:
+        job = client.jobs.add("work.a", {"a": "x" * 200_000})
+        if allows:
+            assert int(job.result(DEADLINE)) == 200_000 + len('{"a":""}\n')
+        else:
+            with pytest.raises(headrace.JobFailed, match="allow-omitted = true"):
+                job.result(DEADLINE)

@@ -153,6 +153,7 @@ def test_a_reload_reports_a_registration_that_cannot_start(machine):
     site.file.write_text('[[register]]\ntopic = "t"\naction = "webhook"\nurl-file = "hook"\n')
     report = site.run("reload", code=1).stdout
     assert "not applied: " in report and "receives no events" in report
+    (machine.home() / "hook").touch(0o600)
     (machine.home() / "hook").write_text("http://127.0.0.1:1/\n")
     assert site.reload()["changes"] == []
 

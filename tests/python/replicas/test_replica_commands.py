@@ -206,7 +206,10 @@ def test_only_the_role_node_changes_a_set_and_no_key_is_replicated(tmp_path):
     with Cluster(tmp_path, secure=True) as site:
         site.start("a", "b")
         assert {row["security"] for row in site.json("members")} == {"secure"}
-        client, viewer = (credentials.keygen(site.home, one, one) for one in ("client", "viewer"))
+        client, viewer = (
+            credentials.keygen(site.home, one, one, cluster=site.name)
+            for one in ("client", "viewer")
+        )
         for credential in (client, viewer):
             line = f"replicas create main a b --credential {credential}"
             assert refusal(site, line).startswith("Forbidden")

@@ -5,20 +5,21 @@ Each use of a passphrase takes about a second, so the tests share one protected 
 
 import json
 import os
+import re
 import shutil
 import sys
 import unicodedata
 
+import headrace
 import pytest
 from commands import complaint
 from credentials import config_folder, keygen
-from key_support import Invitation, inside, listed, mode, revoke_offline
-from processes import ANY_PORT, PROGRAM, Daemon, Process, Program, Terminal, run, run_command
+from key_support import ON_LOOPBACK, Invitation, inside, listed, mode, revoke_offline
+from processes import ANY_PORT, PROGRAM, Daemon, Program, Terminal, run, run_command
 from sandbox import needs_root
 
 PASSPHRASE = "größe 8é"  # It has exactly the least number of characters, and more bytes.
-# The text of `security.authority_readable`. A Python worker prints no log codes.
-READABLE = "can read the cluster's signing key"
+STRICT = {"HEADRACE_ALLOW_PLAIN_AUTHORITY": ""}
 STRANGER = 61003
 
 
@@ -86,7 +87,9 @@ def test_revoke_and_pair_read_a_passphrase_that_was_saved_on_windows(protected, 
     file.chmod(0o644)
     with Daemon("--data", "data", "--credential", "a.cred", **inside(protected)) as node:
         flags = "--passphrase-file", file, "--node", node.endpoint
-        assert f"chmod 600 {file}" in run("revoke", "b", *flags, **inside(protected)).stderr
+        assert f"chmod 600 {file}" in complaint("revoke", "b", *flags, code=1, **inside(protected))
+        file.chmod(0o600)
+        run("revoke", "b", *flags, **inside(protected))
         refused = run("members", "--node", node.endpoint, code=1, **inside(tmp_path / "b"))
         assert "revoked" in refused.stderr
 
@@ -184,55 +187,70 @@ def test_move_overwrites_no_authority(tmp_path):
     assert [(show(home), listed(home)) for home in homes] == before
 
 
-def log_of_shell_worker(home):
-    with Daemon("--data", "data", "--credential", "a.cred", **inside(home)) as node:
-        arguments = "job", "run", "work", "--node", node.endpoint, "--", "true"
-        with Program(*arguments, **inside(home)) as worker:
-            worker.wait_for_log("runs the jobs")
-    assert READABLE not in node.log()  # This daemon runs no jobs.
-    return worker.log()
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [["keygen", "a"], ["pair", *ON_LOOPBACK]])
+def test_the_first_command_at_a_terminal_asks_for_a_passphrase(tmp_path, command):
+    with Terminal([PROGRAM, *command], **inside(tmp_path, **STRICT)) as terminal:
+        for prompt in "New passphrase", "again: ":
+            terminal.stdout.wait_for_match(prompt)
+            terminal.type(PASSPHRASE + "\n")
+        terminal.stdout.wait_for_match("this machine's credential")
+    assert show(tmp_path)["protected"] is True
 
 
-def log_of_daemon(home, flags=("--config", "node.toml")):
-    (home / "node.toml").write_text('[[consume]]\ntopic = "work"\ncommand = "true"\n')
-    with Daemon("--data", "data", *flags, **inside(home)) as node:
-        run("members", "--node", node.endpoint, **inside(home))
-    return node.log()
+def test_a_script_or_the_variable_gets_an_authority_without_a_passphrase(tmp_path):
+    homes = tmp_path / "script", tmp_path / "terminal"
+    done = run("keygen", "a", input="", **inside(homes[0], **STRICT))
+    assert "headrace authority protect" in done.stderr
+    with Terminal([PROGRAM, "keygen", "a"], **inside(homes[1])) as terminal:
+        assert terminal.wait() == 0
+    assert [show(home)["protected"] for home in homes] == [False, False]
 
 
-def log_of_daemon_with_allow_exec(home):
-    return log_of_daemon(home, ["--allow-exec"])
+DAEMON = PROGRAM, "node", "--data=other", "--listen", ANY_PORT
+WORKERS = {
+    "shell": (PROGRAM, "job", "run", "work", "--", "true"),
+    "consume": (*DAEMON, "--config=consume.toml"),
+    "register": (*DAEMON, "--config=register.toml"),
+    "allow-exec": (*DAEMON, "--allow-exec"),
+    "check": (*DAEMON, "--allow-exec", "--check"),
+    "python": (sys.executable, "-m", "headrace", "worker", "shop:app", "--processes=1"),
+    "node": (sys.executable, "-c", "import headrace; headrace.Node().consume('a', print)"),
+}
 
 
-def log_of_python_worker(home):
-    (home / "shop.py").write_text(
+def test_no_job_runs_beside_an_unprotected_authority(tmp_path):
+    keygen(tmp_path, "a")
+    for table in "consume", "register":
+        entry = f'[[{table}]]\ntopic = "work"\naction = "exec"\ncommand = "true"\n'
+        (tmp_path / f"{table}.toml").write_text(entry)
+    (tmp_path / "shop.py").write_text(
         "import headrace\napp = headrace.App('shop')\n@app.task\ndef work(): pass\n"
     )
-    command = [sys.executable, "-m", "headrace", "worker", "shop:app", "--processes=1", "--json"]
-    with Process([*command, "--data=data", "--listen", ANY_PORT], **inside(home)) as worker:
-        worker.line()
-        assert worker.stop() == 0
-    return worker.log()
+    config = tmp_path / "node.toml"
+    config.touch()
+    with Daemon("--data=data", "--config", config, **inside(tmp_path, **STRICT)) as store:
+        user = inside(tmp_path, HEADRACE_NODE=store.endpoint, **STRICT)
+        refusals = [run_command(words, code=1, **user).stderr for words in WORKERS.values()]
+        shutil.copy(tmp_path / "register.toml", config)
+        reload = run("reload", code=1, **user)
+    for refusal in *refusals, reload.stdout + reload.stderr:
+        assert "`headrace authority protect`" in refusal
+        assert "HEADRACE_ALLOW_PLAIN_AUTHORITY=1" in refusal
 
 
-@pytest.mark.ci
-@pytest.mark.parametrize(
-    "log_of",
-    [log_of_shell_worker, log_of_daemon, log_of_daemon_with_allow_exec, log_of_python_worker],
-)
-def test_a_worker_warns_once_of_an_unprotected_authority(tmp_path, log_of):
-    keygen(tmp_path, "a")
-    (warning,) = (line for line in log_of(tmp_path).splitlines() if READABLE in line)
-    assert "headrace authority protect" in warning
-
-
-@pytest.mark.ci
-def test_a_worker_does_not_warn_of_a_protected_or_moved_authority(protected, tmp_path):
-    assert READABLE not in log_of_shell_worker(protected)
-    home = tmp_path / "moved"
-    keygen(home, "a")
-    run("authority", "move", tmp_path / "stick", **inside(home))
-    assert READABLE not in log_of_shell_worker(home)
+def test_a_worker_starts_if_the_authority_is_protected_moved_or_allowed(protected, tmp_path):
+    moved, allowed = tmp_path / "moved", tmp_path / "allowed"
+    keygen(moved, "a")
+    keygen(allowed, "a")
+    run("authority", "move", tmp_path / "stick", **inside(moved))
+    with Daemon("--data", tmp_path / "data") as store:
+        for user in inside(protected, **STRICT), inside(moved, **STRICT), inside(allowed):
+            with Program(
+                "job", "run", "work", "--node", store.endpoint, "--", "true", **user
+            ) as worker:
+                worker.wait_for_log("runs the jobs")
+            assert "authority" not in worker.log()
 
 
 @pytest.fixture(scope="module")
@@ -276,15 +294,16 @@ def test_a_file_that_others_can_change_is_refused(secure, tmp_path, name, change
         run(*command, **inside(tmp_path))
 
 
-@pytest.mark.parametrize("change", [0o666, pytest.param("owner", marks=needs_root)])
-def test_a_named_credential_that_others_can_change_gets_a_warning(secure, tmp_path, change):
+@pytest.mark.parametrize("change", [0o644, 0o620, pytest.param("owner", marks=needs_root)])
+def test_a_named_credential_that_others_can_read_or_change_is_refused(secure, tmp_path, change):
     node, home = secure
     file = shutil.copy(home / "a.cred", tmp_path)
     if change == "owner":
         os.chown(file, STRANGER, STRANGER)
     else:
         os.chmod(file, change)
-    done = run("members", "--node", node.endpoint, "--credential", file, **inside(tmp_path))
-    assert "change" in done.stderr and file in done.stderr
-    with Daemon("--data", "data", "--credential", file, **inside(tmp_path)) as daemon:
-        daemon.wait_for_log("security.credential_readable")
+    for command in ["members", "--node", node.endpoint], ["node", "--data=data", "--check"]:
+        done = run(*command, "--credential", file, code=None, **inside(tmp_path))
+        assert done.returncode != 0 and re.search(f"run: ch(mod|own) [0-9]+ {file}", done.stderr)
+    with pytest.raises(headrace.Forbidden, match="cannot use the credential"):
+        headrace.Node(credential=file)

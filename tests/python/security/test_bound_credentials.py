@@ -14,11 +14,12 @@ SHARED = "security.shared_authority"
 
 @pytest.fixture(scope="module")
 def admin(tmp_path_factory):
-    """A home with any.cred, which is not bound, and with staging.cred and production.cred."""
+    """A home with any.cred for all clusters, and staging.cred, production.cred and web.cred."""
     home = tmp_path_factory.mktemp("admin")
-    keygen(home, "any")
+    run("keygen", "any", "--all-clusters", **inside(home))
     for name in "staging", "production":
         run("keygen", name, "--cluster", name, **inside(home))
+    keygen(home, "web", role="viewer")
     return home
 
 
@@ -45,10 +46,15 @@ def opens(node, home, *flags):
 @pytest.mark.parametrize("of_node", ["any", "production"])
 def test_a_bound_credential_opens_only_its_cluster(admin, start, of_node):
     node = start("production", of_node)
-    names = "any", "staging", "production"
+    names = "any", "staging", "production", "web"
     opening = [name for name in names if opens(node, admin, "--credential", f"{name}.cred")]
     assert opening == ["any", "production"]
-    assert [key["cluster"] for key in listed(admin)[1:4]] == [None, "staging", "production"]
+    assert [key["cluster"] for key in listed(admin)[1:5]] == [
+        None,
+        "staging",
+        "production",
+        "default",
+    ]
 
 
 def test_a_node_does_not_start_with_the_credential_of_another_cluster(admin):
@@ -78,6 +84,30 @@ def test_pair_binds_the_credentials_of_both_machines(tmp_path):
     assert "CLUSTER" in run("keys", **inside(first)).stdout
 
 
+def test_credentials_without_options_open_only_the_default_cluster(start, tmp_path):
+    first, second = tmp_path / "first", tmp_path / "second"
+    with Invitation(first, "--name", "second") as invitation:
+        invitation.join(second)
+    keygen(first, "web", role="viewer")
+    assert [key["cluster"] for key in listed(first) + listed(second)] == ["default"] * 4
+    production = start("production", keygen(first, "p", cluster="production").with_suffix(""))
+    default = start("default", keygen(first, "d").with_suffix(""))
+    for home, flags in (first, ["--credential", "web.cred"]), (first, []), (second, []):
+        assert opens(default, home, *flags) and not opens(production, home, *flags)
+
+
+def test_a_replacement_keeps_its_clusters_unless_the_issuer_names_others(tmp_path):
+    first, second = tmp_path / "first", tmp_path / "second"
+    with Invitation(first, "--all-clusters", "--name=second") as invitation:
+        invitation.join(second)
+    for flags, cluster in ([], None), (["--cluster=farm"], "farm"), (["--name=renamed"], "farm"):
+        with Invitation(first, *flags) as invitation:
+            invitation.join(second, "--replace")
+        assert listed(second)[0]["cluster"] == cluster
+    both = "--cluster=a", "--all-clusters"
+    assert "either" in complaint("keygen", "a", *both, code=2, **inside(first))
+
+
 def test_an_empty_cluster_name_does_not_give_a_credential_for_all_clusters(tmp_path):
     assert "--cluster" in complaint("keygen", "a", "--cluster", "", code=2, **inside(tmp_path))
     assert list(tmp_path.iterdir()) == []
@@ -105,7 +135,8 @@ def test_a_node_warns_when_another_cluster_of_its_authority_tries_to_join(start)
 @pytest.mark.ci
 def test_nodes_do_not_warn_if_both_are_bound_or_the_authorities_differ(start, tmp_path):
     beacon = "--beacon-port", reserved_udp_port()
-    foreign = keygen(tmp_path / "foreign", "any").with_suffix("")
+    run("keygen", "any", "--all-clusters", **inside(tmp_path / "foreign"))
+    foreign = tmp_path / "foreign/any"
     nodes = [start("production", "production", *beacon), start("other", foreign, *beacon)]
     nodes.append(start("staging", "staging", *beacon, "--join", nodes[0].endpoint))
     nodes[-1].wait_for_log("bound to")

@@ -15,6 +15,7 @@ import headrace
 import postgres
 import pytest
 from commands import at, complaint
+from credentials import private_file
 from headrace import outbox
 from processes import ANY_PORT, PROGRAM, Daemon, Program, closed_port, run, run_command
 from receiving_servers import Hook
@@ -61,7 +62,7 @@ def mail_with_login(connection: socket.socket) -> None:
 def test_no_output_of_a_daemon_shows_a_secret(tmp_path, data, env):
     closed = f"127.0.0.1:{closed_port()}"
     env |= {"http_proxy": f"http://me:{SECRET}/x@{closed}", "no_proxy": "", "NO_PROXY": ""}
-    config = tmp_path / "node.toml"
+    config = private_file(tmp_path / "node.toml")
     with tcp_server(redirect_to_same_path) as (moved, _):
         config.write_text(f"""
             database = ["postgresql://me:{SECRET}@{closed}/shop"]
@@ -109,7 +110,6 @@ def test_no_output_of_a_daemon_shows_a_secret(tmp_path, data, env):
             log = whole_output(node)
     assert f"registration declared (webhook t, name=chat, url=http://{moved}/***) fails" in log
     assert f"registration 1 (webhook t, url=http://{moved}/***) fails" in log
-    assert "`ps`" not in log  # the URLs are in the file
     assert SECRET not in log + repr(seen)
 
 
@@ -139,7 +139,9 @@ def test_a_webhook_reads_its_url_file_for_each_request(tmp_path, data, env):
     with Daemon(*data, "--allow-exec", env=env) as node, Hook(200) as old, Hook(200) as new:
         hook = "t", "webhook", f"url-file={file}", "backoff=0.05", "attempts=100"
         assert str(file) in complaint("register", "add", *hook, *at(node), code=2)
-        file.write_text(f"http://127.0.0.1:{old.server_port}/{SECRET} \r\n", encoding="utf-16")
+        private_file(file).write_text(
+            f"http://127.0.0.1:{old.server_port}/{SECRET} \r\n", encoding="utf-16"
+        )
         assert "not both" in complaint("register", "add", *hook, "url=x", *at(node), code=2)
         number = register(node, *hook)
         publish(node, "t")
@@ -147,7 +149,7 @@ def test_a_webhook_reads_its_url_file_for_each_request(tmp_path, data, env):
         file.write_text(SECRET)
         publish(node, "t")
         assert SECRET not in node.stderr.line_with("invalid URL in the file")
-        (tmp_path / "new").write_text(f"http://127.0.0.1:{new.server_port}/{SECRET}\n")
+        private_file(tmp_path / "new").write_text(f"http://127.0.0.1:{new.server_port}/{SECRET}\n")
         (tmp_path / "new").replace(file)
         wait_for(lambda: row(node, number)["acted"] == 2)
         assert (len(old.posts), len(new.posts)) == (1, 1)
@@ -157,7 +159,7 @@ def test_a_webhook_reads_its_url_file_for_each_request(tmp_path, data, env):
 
 def test_mail_takes_its_password_from_a_file(tmp_path, data, env):
     file = tmp_path / "password"
-    file.write_text(SECRET + "\r\n", encoding="utf-8-sig")
+    private_file(file).write_text(SECRET + "\r\n", encoding="utf-8-sig")
     with (
         Daemon(*data, "--allow-exec", env=env) as node,
         tcp_server(mail_with_login) as (address, _),
@@ -170,13 +172,13 @@ def test_mail_takes_its_password_from_a_file(tmp_path, data, env):
         wait_for(lambda: row(node, plain)["acted"] == 1)
 
 
-def test_a_daemon_warns_once_of_each_secret_file_that_others_can_read(tmp_path, data, env):
+def test_a_daemon_uses_no_secret_file_that_others_can_read(tmp_path, data, env):
     closed = f"127.0.0.1:{closed_port()}"
     texts = {"url": f"http://{closed}/{SECRET}", "header": f"Key: {SECRET}", "body": "{}"}
     texts |= dict.fromkeys(["mail", "relay", "option", "added"], SECRET)
     file = {name: tmp_path / name for name in texts}
     for name, text in texts.items():
-        file[name].write_text(text)
+        private_file(file[name]).write_text(text)
     database = f"postgresql://me@{closed}/shop"
     mail = f'action = "email"\nto = "a@b"\nsmtp = "{closed}"\nuser = "me"'
     config = tmp_path / "node.toml"
@@ -188,18 +190,17 @@ def test_a_daemon_warns_once_of_each_secret_file_that_others_can_read(tmp_path, 
     """)
     options = *data, "--allow-exec", "--config", str(config), "--database", database
     options += "--database-password-file", str(file["option"])
-    for mode, times in (0o600, 0), (0o640, 1), (0o604, 1):
-        for one in file.values():
-            one.chmod(mode)
-        with Daemon(*options, env=env) as node:
-            words = "to=a@b", f"smtp={closed}", "user=me", f"password-file={file['added']}"
-            number = register(node, "c", "email", *words)
-            run("register", "remove", str(number), *at(node))
-            log = whole_output(node)
-        warned = {name: log.count(f"chmod 600 {path}\n") for name, path in file.items()}
-        assert warned == dict.fromkeys(file, times)
-        assert log.count("security.secret_readable") == times * len(file)
-        assert SECRET not in log
+    with Daemon(*options, env=env) as node:
+        file["added"].chmod(0o640)
+        words = "to=a@b", f"smtp={closed}", "user=me", f"password-file={file['added']}"
+        refusal = complaint("register", "add", "c", "email", *words, *at(node), code=2)
+        assert f"chmod 600 {file.pop('added')}" in refusal
+        for path in file.values():
+            path.chmod(0o604)
+            done = run("node", "--check", "--listen", ANY_PORT, *options, env=env, code=None)
+            assert f"chmod 600 {path}" in done.stdout + done.stderr
+            path.chmod(0o600)
+        assert SECRET not in whole_output(node)
 
 
 @pytest.mark.parametrize(
@@ -211,26 +212,29 @@ def test_a_daemon_warns_once_of_each_secret_file_that_others_can_read(tmp_path, 
         ('url = "http://127.0.0.1/a@b"\nheader = "Accept: */*"', False),
     ],
 )
-def test_a_readable_configuration_with_a_password_gets_a_warning(
+def test_a_readable_configuration_with_a_password_is_refused(
     tmp_path, data, env, setting, holds_password
 ):
     config = tmp_path / "node.toml"
     config.write_text(f'[[register]]\ntopic = "a"\naction = "webhook"\n{setting}')
     for mode in 0o600, 0o644:
         config.chmod(mode)
-        check = run("node", "--check", "--listen", ANY_PORT, *data, "--config", config, env=env)
-        assert (f"chmod 600 {config}" in check.stderr) == (holds_password and mode == 0o644)
+        is_refused = holds_password and mode == 0o644
+        flags = "--check", "--listen", ANY_PORT, *data, "--config", config
+        check = run("node", *flags, env=env, code=2 if is_refused else 0)
+        assert (f"chmod 600 {config}" in check.stderr) == is_refused
 
 
-def test_a_reload_warns_of_a_password_in_the_configuration(tmp_path, data, env):
+def test_a_reload_refuses_a_password_in_a_readable_configuration(tmp_path, data, env):
     config = tmp_path / "node.toml"
     config.write_text("")
     config.chmod(0o644)
     with Daemon(*data, "--config", str(config), env=env) as node:
         mail = f'to = "a@b"\nsmtp = "127.0.0.1:{closed_port()}"\nuser = "me"\npassword = "{SECRET}"'
         config.write_text(f'[[register]]\ntopic = "a"\naction = "email"\n{mail}')
-        run("reload", *at(node))
-        assert str(config) in node.stderr.line_with("security.secret_readable")
+        refused = run("reload", *at(node), code=1)
+        assert f"chmod 600 {config}" in refused.stdout + refused.stderr
+        assert kept(node) == []
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
@@ -243,32 +247,18 @@ def test_a_group_may_read_the_secret_file_of_another_owner(tmp_path, data, env):
     file.chmod(0o640)
     assert "other users" not in run(*check, env=env).stderr
     file.chmod(0o644)
-    assert f"chmod o-r {file}" in run(*check, env=env).stderr
+    assert f"chmod o-rw {file}" in run(*check, env=env, code=2).stderr
     from_systemd = env | {"CREDENTIALS_DIRECTORY": str(tmp_path)}
     assert "other users" not in run(*check, env=from_systemd).stderr
 
 
-def test_a_python_relay_warns_of_a_readable_password_file(node, tmp_path, caplog):
+def test_a_python_relay_refuses_a_readable_password_file(node, tmp_path):
     pytest.importorskip("psycopg")
-    file = tmp_path / "password"
+    file, url = tmp_path / "password", f"postgresql://me@127.0.0.1:{closed_port()}/shop"
     file.write_text(SECRET)
-    for mode in 0o600, 0o644:
-        file.chmod(mode)
-        outbox.Relay(node, f"postgresql://me@127.0.0.1:{closed_port()}/shop", password_file=file)
-        assert (f"chmod 600 {file}" in caplog.text) == (mode == 0o644)
-
-
-def test_only_a_password_on_the_command_line_is_warned_of(data, env):
-    place = f"127.0.0.1:{closed_port()}/shop"
-    for url, warnings in (
-        (f"postgresql://me:{SECRET}@{place}", 1),
-        (f"postgresql://{place}?password={SECRET}", 1),
-        (f"postgresql://me@{place}", 0),
-    ):
-        with Daemon(*data, "--database", url, env=env) as node:
-            log = whole_output(node)
-        assert log.count("--database-password-file") == warnings
-        assert SECRET not in log
+    file.chmod(0o644)
+    with pytest.raises(headrace.Invalid, match="chmod 600"):
+        outbox.Relay(node, url, password_file=file)
 
 
 @pytest.mark.ci
@@ -278,7 +268,7 @@ def test_a_daemon_takes_database_passwords_from_files(server, tmp_path, data, en
     options = *data, "--database", url, "--database-password-file", str(file)
     refusal = complaint("node", "--listen", ANY_PORT, *options, code=2, env=env)
     assert f"option --database-password-file: cannot open {file}" in refusal
-    file.write_text(SECRET)
+    private_file(file).write_text(SECRET)
     with Daemon(*options, env=env) as node:
         assert SECRET not in node.stderr.line_with("authentication failed")
         file.write_text(postgres.PASSWORD + "\r\n", encoding="utf-16")
@@ -295,7 +285,7 @@ def test_a_python_relay_takes_its_password_from_a_file(server, node, tmp_path):
     file, url = tmp_path / "password", server.url(password="")
     with pytest.raises(headrace.Invalid, match="No such file"):
         node.relay(url, password_file=file)
-    file.write_text(SECRET)
+    private_file(file).write_text(SECRET)
     relay = outbox.Relay(node, url, table="of_python", password_file=file)
     with pytest.raises(headrace.Error, match="authentication failed") as refused:
         relay.once()
@@ -325,7 +315,7 @@ def register_as_other_user(node: Daemon, *words: str) -> subprocess.CompletedPro
 def test_another_user_never_gets_what_allow_exec_grants(tmp_path, data, env):
     closed = f"127.0.0.1:{closed_port()}"
     file, log = tmp_path / "url", tmp_path / "elsewhere.log"
-    file.write_text(f"http://{closed}/{SECRET}")
+    private_file(file).write_text(f"http://{closed}/{SECRET}")
     own = "exec", "command=true", "name=own"
     with Daemon(*data, "--allow-exec", "--sendmail", "/bin/true", env=env) as node:
         register(node, "t", *own)

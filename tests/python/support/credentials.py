@@ -20,11 +20,20 @@ def environment(home: Path) -> dict[str, str]:
     return kept | {"HOME": str(home), "XDG_CONFIG_HOME": str(config_folder(home).parent)}
 
 
-def keygen(home: Path, name: str, role: str = "node", topics: Iterable[str] = ()) -> Path:
+def private_file(path: Path) -> Path:
+    """Creates a file for a secret, which no other user can read."""
+    path.touch(0o600)
+    return path
+
+
+def keygen(
+    home: Path, name: str, role: str = "node", topics: Iterable[str] = (), cluster: str = ""
+) -> Path:
     """Issues the credential `home`/NAME.cred.
 
     The first call for a home also creates its authority and its default credential.
     """
     options = ["--role", role, *(f"--topic={topic}" for topic in topics)]
+    options += ["--cluster", cluster] if cluster else []
     run("keygen", name, *options, env=environment(home), cwd=home)
     return home / f"{name}.cred"

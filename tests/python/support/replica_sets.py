@@ -68,7 +68,9 @@ class Cluster:
         self.home = folder / "home"
         self.environment = credentials.environment(self.home) | {"HEADRACE_BEACON": "off"}
         self.environment.pop("HEADRACE_NODE", None)
-        self.credential = credentials.keygen(self.home, "tester") if secure else None
+        self.credential = (
+            credentials.keygen(self.home, "tester", cluster=self.name) if secure else None
+        )
         if secure:
             self.environment["HEADRACE_CREDENTIAL"] = str(self.credential)
 

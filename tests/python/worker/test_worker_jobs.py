@@ -6,6 +6,7 @@ import sqlite3
 import textwrap
 from collections import Counter
 from contextlib import closing
+from pathlib import Path
 
 import headrace
 import pytest
@@ -128,10 +129,11 @@ def test_database_order_lets_rows_pass_a_full_queue(site):
         wait_for(lambda: client.jobs.count(topic="invoice") == 1)
 
 
-def test_a_password_on_the_command_line_gets_a_warning(site):
+def test_a_password_does_not_stay_in_the_process_list(site):
     pytest.importorskip("psycopg")
     worker, _ = site.back_end(f"--database=postgresql://shop:hunter2@127.0.0.1:{closed_port()}/db")
-    assert "pass --database-password-file" in worker.log()
+    shown = Path(f"/proc/{worker.pid}/cmdline").read_text()
+    assert "--database=postgresql://***" in shown and "hunter2" not in shown
     assert "hunter2" not in worker.log()
 
 

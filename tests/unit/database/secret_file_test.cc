@@ -17,6 +17,7 @@ using namespace std::string_literals;
 struct SecretFile {
   const std::string& with(const std::string& bytes) const {
     std::ofstream(path, std::ios::binary) << bytes;
+    ::chmod(path.c_str(), 0600);
     return path;
   }
   // The secret, or the error.

@@ -169,25 +169,24 @@ TEST_CASE_METHOD(Home, "no error quotes a mangled credential") {
   }
 }
 
-TEST_CASE_METHOD(Home,
-                 "a readable credential is refused as the default, and else gives a warning") {
+TEST_CASE_METHOD(Home, "a credential that others can read is refused") {
   const std::string path = config / "credential";
   for (const mode_t mode : {0640U, 0604U}) {
     put(path, text, mode);
     CHECK(refusal_of("").code == Code::kForbidden);
     CHECK_THAT(refusal_of("").message, Contains("chmod 600 " + path));
-    CHECK_THAT(find_credential(path).value().warning, Contains("chmod 600 " + path));
+    CHECK_THAT(refusal_of(path).message, Contains("chmod 600 " + path));
   }
   put(path, text, 0400);
-  CHECK(find_credential("").value().warning.empty());
+  CHECK(name_found("") == "hall");
 }
 
-TEST_CASE_METHOD(Home, "a credential that others can change is refused as the default") {
+TEST_CASE_METHOD(Home, "a credential that others can change is refused") {
   const std::string path = config / "credential";
   for (const mode_t mode : {0620U, 0602U}) {
     put(path, text, mode);
     CHECK_THAT(refusal_of("").message, Contains("can change " + path));
-    CHECK_THAT(find_credential(path).value().warning, Contains("can change " + path));
+    CHECK_THAT(refusal_of(path).message, Contains("can change " + path));
   }
   put(path, text);
   REQUIRE(::chmod(config.c_str(), 0703) == 0);
