@@ -14,7 +14,6 @@
 #include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/events/event_access.h"
-#include "nodes/events/warnings.h"
 #include "nodes/handlers/remote_consumer.h"
 #include "nodes/replica/make_host.h"
 #include "nodes/runtime/relay_heartbeat.h"
@@ -340,8 +339,6 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
   if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
-  if (const auto warning = runtime::selector_warning(wanted->where, selector::Subject::kEvents))
-    runtime_->warn(warning->code, warning->text);
   if (!options.durable.empty()) {
     if (options.evaluate || !options.evaluator.name.empty())
       return fail(Code::kInvalid,

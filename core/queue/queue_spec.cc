@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/queue/node_limits.h"
 #include "core/queue/option_value.h"
+#include "core/selector/mistakes.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -197,6 +198,11 @@ Result<ParamSet> change_options(std::string_view name, ParamSet options, const P
   if (auto good = check_queue_name(name); !good) return fail(good.error());
   for (const auto& [written, value] : changes) {
     const auto option = plain_name(written);
+    if (const auto* text = value.get_if<std::string>(); text != nullptr && option == "nodes") {
+      if (auto good = selector::check_new(*text, selector::Subject::kNodes); !good)
+        return fail(Code::kInvalid,
+                    "queue " + std::string(name) + ", option nodes: " + good.error().message);
+    }
     if (!value.is_nil()) {
       options.set(option, value);
     } else if (const auto known = find_option(option); !options.erase(option) && !known) {

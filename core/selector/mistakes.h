@@ -1,19 +1,19 @@
-// Finds the parts of a valid selector that cannot mean what their author has intended. Such a
-// selector stays valid, because stored registrations and released programs may hold it.
+// Refuses a selector with a comparison that can never be true. Call it wherever a user gives a new
+// selector. Selector::parse() accepts such a selector, because stored definitions may hold it.
 //
-// Pure functions for any thread. They parse the text, so call them once for each selector.
+// A pure function for any thread. It parses the text, so call it once for each selector.
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string>
 #include <string_view>
+
+#include "headrace/error.h"
 
 namespace headrace::selector {
 
-enum class Subject : std::uint8_t { kEvents, kJobs };
+enum class Subject : std::uint8_t { kEvents, kJobs, kNodes };
 
-// Describes the first mistake and its remedy. Unset if there is none, or if `text` is invalid.
-std::optional<std::string> find_mistake(std::string_view text, Subject subject);
+// kInvalid, with the first mistake and its remedy, or with the error of Selector::parse().
+Result<void> check_new(std::string_view text, Subject subject);
 
 }  // namespace headrace::selector

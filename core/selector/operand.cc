@@ -69,10 +69,6 @@ bool holds(Comparison how, std::partial_ordering order) {
   return false;
 }
 
-bool holds(Comparison how, bool equal) {
-  return how == Comparison::kEqual ? equal : how == Comparison::kNotEqual && !equal;
-}
-
 Operand narrow(Wide value) {
   if (value >= 0) {
     return value <= Wide{UINT64_MAX} ? Operand::exact(static_cast<std::uint64_t>(value))
@@ -117,10 +113,13 @@ Operand calculate_inexact(Arithmetic how, double left, double right) {
 Truth compare(Comparison how, const Operand& left, const Operand& right) {
   if (left.is_null() || right.is_null()) return Truth::kUnknown;
   if (left.is_number() && right.is_number()) return to_truth(holds(how, order(left, right)));
-  if (left.kind != right.kind) return Truth::kFalse;
-  if (left.is_text()) return to_truth(holds(how, same_text(left.view(), right.view())));
-  if (left.kind == Kind::kBool) return to_truth(holds(how, left.boolean == right.boolean));
-  return Truth::kFalse;
+  const bool are_texts = left.is_text() && right.is_text();
+  if (orders(how))
+    return are_texts ? to_truth(holds(how, left.view() <=> right.view())) : Truth::kUnknown;
+  const bool wants_equal = how == Comparison::kEqual;
+  if (are_texts) return to_truth(same_text(left.view(), right.view()) == wants_equal);
+  if (left.kind != Kind::kBool || right.kind != Kind::kBool) return Truth::kFalse;
+  return to_truth((left.boolean == right.boolean) == wants_equal);
 }
 
 Operand calculate(Arithmetic how, const Operand& left, const Operand& right) {

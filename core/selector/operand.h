@@ -100,7 +100,12 @@ enum class Comparison : std::uint8_t {
 };
 enum class Arithmetic : std::uint8_t { kAdd, kSubtract, kMultiply, kDivide };
 
-// Unknown if one is null; false if they are of different types, or of one that has no such order.
+inline bool orders(Comparison how) {
+  return how != Comparison::kEqual && how != Comparison::kNotEqual;
+}
+
+// Unknown if an operand is null. Two numbers have an order, and so do two strings, by their bytes.
+// The order of any other pair is unknown. Values of different types are neither equal nor unequal.
 Truth compare(Comparison how, const Operand& left, const Operand& right);
 Operand calculate(Arithmetic how, const Operand& left, const Operand& right);
 Operand negate(const Operand& operand);

@@ -71,6 +71,11 @@ void Parser::need_number(const Expr& expr, const char* who) {
   }
 }
 
+void Parser::need_order(const Expr& expr) {
+  if (expr.type == Type::kBool || expr.type == Type::kCondition)
+    refuse_found(expr.token, "BETWEEN takes numbers or strings");
+}
+
 void Parser::need_name(const Expr& expr, const char* who, bool of_text) {
   if (!expr.named || (of_text && expr.type == Type::kNumber)) {
     refuse_found(expr.token, std::string(who) + " takes the name of a parameter" +

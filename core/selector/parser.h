@@ -76,6 +76,7 @@ class Parser final {
 
   void need_condition(const Expr& expr);
   void need_number(const Expr& expr, const char* who);
+  void need_order(const Expr& expr);
   void need_name(const Expr& expr, const char* who, bool of_text);
   Expr emit(const Step& step, Type type, const Expr& left);
   void count_node(const Token& token);

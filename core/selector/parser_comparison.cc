@@ -79,12 +79,12 @@ Parser::Expr Parser::predicate(const Expr& left, bool negated) {
 }
 
 Step Parser::between(const Expr& left) {
-  need_number(left, "BETWEEN");
+  need_order(left);
   const auto low = sum();
-  need_number(low, "BETWEEN");
+  need_order(low);
   expect(Kind::kAnd, "AND");
   const auto high = sum();
-  need_number(high, "BETWEEN");
+  need_order(high);
   Step step;
   step.op = Op::kBetween;
   step.first = left.ref;

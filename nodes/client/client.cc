@@ -16,7 +16,6 @@
 #include "nodes/control/on_options.h"
 #include "nodes/control/transaction.h"
 #include "nodes/control/try_calls.h"
-#include "nodes/events/warnings.h"
 #include "nodes/trust/protection.h"
 
 namespace headrace {
@@ -211,8 +210,6 @@ Result<ClientSubscription> client::listen(Client& client, std::string topic, con
                 "events that next() returns");
   }
   const auto& connection = connection_of(client);
-  if (const auto warning = runtime::selector_warning(wanted->where, selector::Subject::kEvents))
-    connection->warn(warning->code, warning->text);
   const auto number = connection->new_subscription();
   auto queue = connection->subscribe(number, std::move(*wanted), deadline);
   if (!queue) return fail(queue.error());

@@ -8,6 +8,7 @@
 
 #include "core/base/utf8.h"
 #include "core/event/registration/registration.h"
+#include "core/selector/mistakes.h"
 #include "headrace/node.h"
 
 namespace headrace {
@@ -23,6 +24,10 @@ inline Result<Wanted> to_wanted(std::string topic, const OnOptions& options) {
     return fail(Code::kInvalid,
                 "with a `queue` of 0 no event could wait; leave it out to limit the buffer by "
                 "bytes only");
+  }
+  if (!options.is_stored) {
+    if (auto good = selector::check_new(options.where, selector::Subject::kEvents); !good)
+      return fail(good.error());
   }
   // What is beyond the limits stays so, and does not overflow.
   const auto every = std::clamp(options.every, Millis{-1}, Millis{kEveryMost} + Millis{1});

@@ -51,7 +51,10 @@ void Daemon::load(const Snapshot& store) {
   auto kept = read_rows(store, options_.note);
   last_number_ = kept.last_number;
   entries_.clear();
-  for (auto& row : kept.rows) entries_.push_back({row.number, row.request, std::move(row.text)});
+  for (auto& row : kept.rows) {
+    entries_.push_back({row.number, row.request, std::move(row.text)});
+    entries_.back().is_stored = true;
+  }
 }
 
 Result<void> Daemon::start(Node& node, const std::vector<Declared>& declared) {

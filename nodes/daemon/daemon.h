@@ -91,6 +91,7 @@ class Daemon final {
     bool again = false;      // that may pass
     std::uint64_t left = 0;  // events that it still does, if it counts them
     std::uint64_t registration_id = 0;  // 0 for a DurableFeed.
+    bool is_stored = false;             // The entry was read from the store.
   };
   // What it is called in the log.
   static std::string name_of(const Entry& entry);

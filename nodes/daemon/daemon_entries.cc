@@ -71,7 +71,8 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<K
     say(code, "registration " + name + " " + text);
   };
   KeyValues left(settings);
-  const auto options = take_on_options(left);
+  auto options = take_on_options(left);
+  options.is_stored = entry.is_stored;
   const auto count = take_count(left);
   take_name(left);
   const bool trusted = entry.number == 0 || (options_.allow_exec && !other_user);

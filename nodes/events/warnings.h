@@ -2,11 +2,9 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "core/base/log.h"
-#include "core/selector/mistakes.h"
 #include "headrace/overflow.h"
 
 namespace headrace::runtime {
@@ -18,9 +16,5 @@ inline bool has_default_buffer(Overflow overflow, bool has_queue_limit) {
 
 // The warning for the first drops from the default buffer of a registration at `topic`.
 Note overflow_warning(std::string_view topic, std::uint64_t dropped);
-
-// The warning for a mistake in `where`. A process gets it once for each kind of mistake, because
-// programs build selectors in loops.
-std::optional<Note> selector_warning(std::string_view where, selector::Subject subject);
 
 }  // namespace headrace::runtime

@@ -10,7 +10,6 @@
 #include "bindings/python/jobs/outcomes.h"
 #include "bindings/python/refusals.h"
 #include "headrace/limits/fields.h"
-#include "nodes/events/warnings.h"
 
 namespace headrace::python {
 namespace {
@@ -78,8 +77,6 @@ JobFilter to_filter(const py::kwargs& criteria) {
     }
     if (!value.is_none()) known->set(filter, value);
   }
-  if (const auto warning = runtime::selector_warning(filter.where, selector::Subject::kJobs))
-    log_for_client(warning->code, warning->text);
   return filter;
 }
 

@@ -9,6 +9,7 @@
 #include "core/call/job/content_digest.h"
 #include "core/call/job/job_options.h"
 #include "core/queue/queue_spec.h"
+#include "core/selector/mistakes.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -161,7 +162,7 @@ Result<void> check_filter(const JobFilter& filter) {
   }
   if (!filter.where.empty() && filter.where.find_first_not_of(" \t\n\r\f\v") == std::string::npos)
     return fail(Code::kInvalid, "`where` is blank: leave it out to find all");
-  if (auto selector = Selector::parse(filter.where); !selector) return fail(selector.error());
+  if (auto good = selector::check_new(filter.where, selector::Subject::kJobs); !good) return good;
   if (auto good = check_extras({.queue = filter.queue, .key = filter.key, .tags = {filter.tag}});
       !good)
     return good;

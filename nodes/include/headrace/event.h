@@ -165,6 +165,9 @@ struct OnOptions {
   // Lets a node's Subscription leave a large payload in ReceivedEvent::view, instead of copying it
   // into ReceivedEvent::payload. Read each event's payload with ReceivedEvent::bytes().
   bool zero_copy = false;
+  // The options come from a stored definition, which must keep loading. `where` may then have a
+  // comparison that can never be true, which otherwise fails with kInvalid.
+  bool is_stored = false;
 };
 
 // The handle of an event callback, from Node::on() or Node::subscribe().

@@ -117,7 +117,7 @@ TEST_CASE("literals, numbers and texts") {
       {"flag", {{"flag", false}}, F},
       {"flag", {}, U},
       {"NOT flag", {{"flag", false}}, T},
-      {"n > 'a'", {{"n", 3}}, F},
+      {"n > 'a'", {{"n", 3}}, U},
       {"TRUEish = 1", {{"TRUEish", 1}}, T},
       {"a.b.0 = 'x'", {{"a", {{"b", Value::Array{"x"}}}}}, T},
       {"", {}, T},

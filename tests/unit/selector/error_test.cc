@@ -60,9 +60,7 @@ TEST_CASE("a type that cannot be right is refused where it stands") {
         "column 1: LIKE takes the name of a parameter with a string value, found the name '$size'");
   CHECK(fault("1 IS NULL") ==
         "column 1: IS NULL takes the name of a parameter, found the number 1");
-  CHECK(fault("'x' BETWEEN 1 AND 2") == "column 1: BETWEEN takes numbers, found the string 'x'");
-  CHECK(fault("a BETWEEN 'x' AND 2") == "column 11: BETWEEN takes numbers, found the string 'x'");
-  CHECK(fault("a BETWEEN 1 AND TRUE") == "column 17: BETWEEN takes numbers, found 'TRUE'");
+  CHECK(fault("a BETWEEN 1 AND TRUE") == "column 17: BETWEEN takes numbers or strings, found 'TRUE'");
   CHECK(fault("1 + 'a' = 2") == "column 5: arithmetic takes numbers, found the string 'a'");
   CHECK(fault("TRUE * 2 = 2") == "column 1: arithmetic takes numbers, found 'TRUE'");
   CHECK(fault("(a = 1) + 2 = 3") == "column 2: arithmetic takes numbers, found the name 'a'");

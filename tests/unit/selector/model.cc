@@ -158,6 +158,11 @@ Truth compare(const std::string& how, const Value& a, const Value& b) {
                     : how == ">"  ? left > right
                                   : left >= right);
   }
+  if (how != "=" && how != "<>") {
+    const auto *left = a.get_if<std::string>(), *right = b.get_if<std::string>();
+    if (left == nullptr || right == nullptr) return Truth::kUnknown;
+    return to_truth(*left == *right ? how.ends_with('=') : (*left < *right) == how.starts_with('<'));
+  }
   const bool comparable = a.type() == Value::Type::kText || a.type() == Value::Type::kBool;
   if (a.type() != b.type() || !comparable) return Truth::kFalse;
   return to_truth((how == "=" && a == b) || (how == "<>" && !(a == b)));

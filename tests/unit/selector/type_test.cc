@@ -2,6 +2,7 @@
 #include <cmath>
 #include <limits>
 
+#include "core/selector/mistakes.h"
 #include "tests/unit/selector/support.h"
 
 using namespace headrace;
@@ -27,26 +28,29 @@ void check_order(const Value& a, const Value& b, std::array<Truth, 6> expected) 
 constexpr std::array<Truth, 6> kEqual{T, F, F, T, F, T};
 constexpr std::array<Truth, 6> kLess{F, T, T, T, F, F};
 constexpr std::array<Truth, 6> kGreater{F, T, F, F, T, T};
-constexpr std::array<Truth, 6> kOnlyEqual{T, F, F, F, F, F};
-constexpr std::array<Truth, 6> kOnlyUnequal{F, T, F, F, F, F};
-constexpr std::array<Truth, 6> kNone{F, F, F, F, F, F};
+constexpr std::array<Truth, 6> kOnlyEqual{T, F, U, U, U, U};
+constexpr std::array<Truth, 6> kOnlyUnequal{F, T, U, U, U, U};
+constexpr std::array<Truth, 6> kUnordered{F, T, F, F, F, F};
+constexpr std::array<Truth, 6> kNone{F, F, U, U, U, U};
 
 }  // namespace
 
-TEST_CASE("numbers have an order; texts and booleans are equal or not") {
+TEST_CASE("numbers and texts have an order; booleans are equal or not") {
   check_order(1, 1, kEqual);
   check_order(-1, 1, kLess);
   check_order(2.5, -2.5, kGreater);
-  check_order("a", "a", kOnlyEqual);
-  check_order("a", "b", kOnlyUnequal);
-  check_order("a", "A", kOnlyUnequal);
-  check_order("e\xCC\x81", "\xC3\xA9", kOnlyUnequal);  // no normalisation
-  check_order("a", std::string("a\0", 2), kOnlyUnequal);
+  check_order("a", "a", kEqual);
+  check_order("2026-12-30", "2027-01-01", kLess);
+  check_order("a", "A", kGreater);
+  check_order("e\xCC\x81", "\xC3\xA9", kLess);  // by code points, without normalisation
+  check_order("a", std::string("a\0", 2), kLess);
+  CHECK(answer("a BETWEEN 'a' AND 'c'", {{"a", "b"}}) == T);
+  CHECK(answer("a BETWEEN 'a' AND 'c'", {{"a", "ca"}}) == F);
   check_order(true, true, kOnlyEqual);
   check_order(true, false, kOnlyUnequal);
 }
 
-TEST_CASE("a comparison of different types is false, whichever it is") {
+TEST_CASE("values of different types are neither equal nor unequal, and their order is unknown") {
   const std::vector<Value> of_types{
       3, "3", true, Blob{"3"}, Value::Array{3}, ParamSet{{"a", 3}}, Ext{5, "3"}};
   for (const auto& a : of_types) {
@@ -79,8 +83,8 @@ TEST_CASE("what is no text is in no list and like no pattern, what is no number 
   CHECK(answer("n NOT IN ('3')", params) == T);
   CHECK(answer("b LIKE '%'", params) == F);
   CHECK(answer("b NOT LIKE '%'", params) == T);
-  CHECK(answer("s BETWEEN 1 AND 5", params) == F);
-  CHECK(answer("s NOT BETWEEN 1 AND 5", params) == T);
+  CHECK(answer("s BETWEEN 1 AND 5", params) == U);
+  CHECK(answer("s NOT BETWEEN 1 AND 5", params) == U);
 }
 
 TEST_CASE("a parameter as a condition is true only if it is the boolean") {
@@ -121,9 +125,9 @@ TEST_CASE("exact numbers are never taken through a double") {
 }
 
 TEST_CASE("NaN has no order and differs from every number") {
-  check_order(kNan, kNan, kOnlyUnequal);
-  check_order(kNan, 1, kOnlyUnequal);
-  check_order(1.0, kNan, kOnlyUnequal);
+  check_order(kNan, kNan, kUnordered);
+  check_order(kNan, 1, kUnordered);
+  check_order(1.0, kNan, kUnordered);
   CHECK(answer("a BETWEEN 1 AND 2", {{"a", kNan}}) == F);
 }
 
@@ -180,5 +184,28 @@ TEST_CASE("texts and names of every length differ wherever one character does") 
       CHECK(answer("s = '" + text + "'", {{"s", other}}) == F);
       CHECK(answer(text + " = 1", {{other, 1}}) == U);
     }
+  }
+}
+
+TEST_CASE("a new selector with a comparison that is never true is refused, and still parses") {
+  const auto check = [](const char* text) {
+    return selector::check_new(text, selector::Subject::kEvents).has_value();
+  };
+  for (const auto* text :
+       {"$time > '2027-01-01'", "ok OR NOT $header.n = 3", "a + 1 = 'x'", "a > TRUE",
+        "$size = TRUE", "'day' = 'mon'", "1 + 1 > 2", "a < a", "a BETWEEN 5 AND 1",
+        "a NOT BETWEEN 'b' AND 'a'", "a BETWEEN 1 AND 'z'", "$time BETWEEN 'a' AND b",
+        "a / (1 - 1) > 0", "$size < 0", "-1 >= $size", "$node = 'hall'", "$id IN ('12ab')",
+        "$topic = 'a.*'"}) {
+    CAPTURE(text);
+    CHECK_FALSE(check(text));
+    CHECK(Selector::parse(text));
+  }
+  for (const auto* text :
+       {"", "FALSE", "1 = 1", "day >= '2027-01-01'", "a <> a", "a <= a", "a BETWEEN 1 AND 1",
+        "$size <= 0", "$size > 0", "$node > '8'", "a - 18446744073709551615 < 0", "$topic = 'a.b'",
+        "(a = 1 OR b) AND NOT (c IS NULL) = TRUE", "-a * 2 BETWEEN b / 2 AND -(1 + 1)"}) {
+    CAPTURE(text);
+    CHECK(check(text));
   }
 }
