@@ -175,6 +175,7 @@ void JobService::raise_alarm(const job::Job& job) {
   auto news = decode_params(job::notification_params(job, parts_.owner->viewpoint(turn_)))
                   .value_or(ParamSet{});
   news.set("owner_name", node_.config.name);
+  if (!news.contains("error")) news.set("error", "");  // An action fails without a value.
   const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
   if (!job.extended->worker.empty()) {
     news.set("worker", display_name(job.extended->host, job.extended->worker));

@@ -14,11 +14,12 @@ const std::vector<ActionKind>& action_kinds() {
       {"webhook",
        "Send an HTTP request: url or url-file, url-template, method,\n"
        "header, header-file, body or body-file, ca, timeout, attempts,\n"
-       "backoff.",
+       "backoff, allow-unfilled.",
        make_webhook},
       {"email",
        "Send a mail: to, from, subject, body, smtp, user, password or\n"
-       "password-file, tls, ca, timeout, attempts, backoff.",
+       "password-file, tls, ca, timeout, attempts, backoff,\n"
+       "allow-unfilled.",
        make_email},
       {"udp", "Send a datagram of JSON: to=HOST:PORT.", make_udp},
       {"exec", "Run a command, if the daemon allows it: command, timeout,\nallow-omitted.", make_exec},

@@ -30,6 +30,7 @@ struct MailPlan {
   MailHead head;         // The subject and the body still have their placeholders.
   RetryPlan retry;
   SecretSetting password;
+  PlaceholderCheck placeholders;
 };
 
 std::string listed(const std::vector<Refusal>& refusals) {
@@ -42,15 +43,15 @@ std::string listed(const std::vector<Refusal>& refusals) {
 
 class EmailAction final : public Action {
  public:
-  EmailAction(MailPlan plan, Log log) : plan_(std::move(plan)), placeholders_(std::move(log)) {}
+  explicit EmailAction(MailPlan plan) : plan_(std::move(plan)) {}
 
   // Each recipient has a fate of its own: who has the mail gets it no more, who is refused for good
   // is not asked for again.
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
-    if (placeholders_.is_due()) {
-      placeholders_.look_at("subject", plan_.head.subject, event);
-      placeholders_.look_at("body", plan_.head.body.value_or(""), event);
-    }
+    const auto filled = plan_.placeholders.check("subject", plan_.head.subject, event).and_then([&] {
+      return plan_.placeholders.check("body", plan_.head.body.value_or(""), event);
+    });
+    if (!filled) return fail(filled.error());
     const auto message = message_for(event);
     if (!message) return fail(message.error());
     // The next attempt of a durable event goes only to the recipients that are left.
@@ -137,7 +138,6 @@ class EmailAction final : public Action {
   }
 
   const MailPlan plan_;
-  PlaceholderCheck placeholders_;
   Transfer transfer_;
   Unfinished unfinished_;
 };
@@ -201,6 +201,7 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
   }
   plan.head.subject = settings.text("subject", "");
   plan.head.body = settings.take("body");
+  plan.placeholders = PlaceholderCheck::take(settings);
   if (auto server = settings.take("smtp")) {
     take_server(plan.smtp, std::move(*server), settings);
     plan.smtp.user = settings.text("user", "");
@@ -223,7 +224,7 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
     return fail(Code::kUnreachable, "this machine has no " + plan.sendmail +
                                         ": name a mail server with smtp=HOST:PORT");
   }
-  return std::make_unique<EmailAction>(std::move(plan), place.output);
+  return std::make_unique<EmailAction>(std::move(plan));
 }
 
 }  // namespace headrace::daemon

@@ -6,26 +6,26 @@
 
 namespace headrace::daemon {
 
-void PlaceholderCheck::look_at(std::string_view setting, std::string_view text,
-                               const ClientEvent& event) const {
+PlaceholderCheck PlaceholderCheck::take(KeyValues& settings) {
+  PlaceholderCheck check;
+  check.allows_unfilled_ = settings.flag("allow-unfilled", false);
+  return check;
+}
+
+Result<void> PlaceholderCheck::check(std::string_view setting, std::string_view text,
+                                     const ClientEvent& event) const {
+  if (allows_unfilled_) return {};
   for (const auto name : placeholders_in(text)) {
     if (has_value(event, name)) continue;
     const auto meant = closest_word(name, placeholders_of(event));
-    if (meant.empty()) continue;
-    return log_(LogCode::warning("daemon.placeholder_unfilled"),
-                "has {" + printable(name) + "} in its " + std::string(setting) +
-                    ", but an event at " + event.topic + " has no such value; did you mean {" +
-                    printable(meant) + "}?");
+    return fail(Code::kInvalid,
+                "nothing was sent, because the " + std::string(setting) + " has {" +
+                    printable(name) + "}, but the event at " + event.topic +
+                    " has no such value; " +
+                    (meant.empty() ? "correct the name" : "write {" + printable(meant) + "}") +
+                    ", or set allow-unfilled=true to send it without the value");
   }
-}
-
-void PlaceholderCheck::look_at_literal_url(std::string_view url, const ClientEvent& event) const {
-  for (const auto name : placeholders_in(url)) {
-    if (!has_value(event, name)) continue;
-    return log_(LogCode::warning("daemon.placeholder_unfilled"),
-                "sends {" + printable(name) +
-                    "} in its url as written; to fill in the event's value, set url-template=true");
-  }
+  return {};
 }
 
 }  // namespace headrace::daemon

@@ -9,23 +9,21 @@ namespace {
 
 class WebhookAction final : public Action {
  public:
-  WebhookAction(WebhookRequest request, RetryPlan plan, Log log)
-      : request_(std::move(request)), plan_(plan), placeholders_(std::move(log)) {}
+  WebhookAction(WebhookRequest request, RetryPlan plan)
+      : request_(std::move(request)), plan_(plan) {}
 
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
-    if (placeholders_.is_due()) request_.check_placeholders(placeholders_, event);
     return retry(plan_, turn, [&](Millis& pause) {
       std::string body;
-      return request_.make(event, body).and_then([&](const HttpPost& post) {
-        return transfer_.post(post, turn.stop, pause);
-      });
+      return request_.check_placeholders(event)
+          .and_then([&] { return request_.make(event, body); })
+          .and_then([&](const HttpPost& post) { return transfer_.post(post, turn.stop, pause); });
     });
   }
 
  private:
   const WebhookRequest request_;
   const RetryPlan plan_;
-  PlaceholderCheck placeholders_;
   Transfer transfer_;
 };
 
@@ -38,7 +36,7 @@ Result<std::unique_ptr<Action>> make_webhook(KeyValues& settings, const ActionPl
   if (auto good = settings.done(); !good) return fail(good.error());
   std::string body;
   if (const auto trial = request->make({}, body); !trial) return fail(trial.error());
-  return std::make_unique<WebhookAction>(std::move(*request), plan, place.output);
+  return std::make_unique<WebhookAction>(std::move(*request), plan);
 }
 
 }  // namespace headrace::daemon

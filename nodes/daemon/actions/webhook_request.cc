@@ -20,6 +20,10 @@ constexpr const char* kBodyIsNoJson =
     "is not valid JSON; correct it, or set another type with a header such as "
     "'Content-Type: text/plain'";
 
+constexpr const char* kUrlNeedsChoice =
+    "has a placeholder; set url-template=true to fill in the event's value, or url-template=false "
+    "to send the braces as written";
+
 Result<std::string> read_webhook_url(const SecretSetting& setting) {
   auto url = setting.read();
   if (!url || !setting.in_file()) return url;
@@ -78,7 +82,14 @@ Result<WebhookRequest> WebhookRequest::take(KeyValues& settings, const ActionPla
     if (!good) settings.refuse(good.error().message);  // Never quote the URL's password.
   }
   request.url_ = std::move(*url);
+  const bool has_choice = KeyValues(settings).take("url-template").has_value();
+  if (!has_choice && !place.options.is_stored && !request.url_.in_file() &&
+      !placeholders_in(request.url_.read().value_or("")).empty()) {
+    settings.refuse(kUrlNeedsChoice);
+  }
   request.url_is_template_ = settings.flag("url-template", false);
+  request.url_is_literal_ = has_choice && !request.url_is_template_;
+  request.placeholders_ = PlaceholderCheck::take(settings);
 
   HttpPost& fixed = request.fixed_;
   fixed.method = upper_case(settings.text("method", fixed.method));
@@ -153,16 +164,19 @@ Result<std::string> WebhookRequest::body_for(const ClientEvent& event,
   return fill_in(*text, event, escaping);
 }
 
-void WebhookRequest::check_placeholders(const PlaceholderCheck& check,
-                                        const ClientEvent& event) const {
+Result<void> WebhookRequest::check_placeholders(const ClientEvent& event) const {
   const auto url = url_.read().value_or("");
+  const auto is_meant = [&](std::string_view name) { return has_value(event, name); };
   if (url_is_template_) {
-    check.look_at("url", url, event);
-  } else {
-    check.look_at_literal_url(url, event);
+    if (auto good = placeholders_.check("url", url, event); !good) return good;
+  } else if (!url_is_literal_ && std::ranges::any_of(placeholders_in(url), is_meant)) {
+    return fail(Code::kInvalid,
+                std::string("nothing was sent, because the url ") + kUrlNeedsChoice);
   }
-  for (const auto& header : headers_) check.look_at("header", header, event);
-  check.look_at("body", body_.read().value_or(""), event);
+  for (const auto& header : headers_) {
+    if (auto good = placeholders_.check("header", header, event); !good) return good;
+  }
+  return placeholders_.check("body", body_.read().value_or(""), event);
 }
 
 Result<HttpPost> WebhookRequest::make(const ClientEvent& event, std::string& body) const {

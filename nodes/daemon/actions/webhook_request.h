@@ -15,14 +15,15 @@ namespace headrace::daemon {
 
 class WebhookRequest final {
  public:
-  // Takes url, header, body, their `-file` forms, url-template, method, ca and timeout. Opens no
-  // file.
+  // Takes url, header, body, their `-file` forms, url-template, allow-unfilled, method, ca and
+  // timeout. Opens no file.
   static Result<WebhookRequest> take(KeyValues& settings, const ActionPlace& place);
 
   // The result's body points into `body`. kUnreachable: a file cannot be used now. kInvalid: a
   // value of the event cannot be filled in.
   Result<HttpPost> make(const ClientEvent& event, std::string& body) const;
-  void check_placeholders(const PlaceholderCheck& check, const ClientEvent& event) const;
+  // kInvalid: the request would have a placeholder instead of a value.
+  Result<void> check_placeholders(const ClientEvent& event) const;
 
  private:
   Result<void> take_headers(KeyValues& settings, const ActionPlace& place);
@@ -33,6 +34,8 @@ class WebhookRequest final {
   HttpPost fixed_;  // The fields that are the same for all events.
   SecretSetting url_, body_;
   bool url_is_template_ = false;  // Otherwise braces in the URL are sent as written.
+  bool url_is_literal_ = false;   // The user has set url-template=false.
+  PlaceholderCheck placeholders_;
   std::vector<std::string> headers_;
   std::vector<SecretSetting> header_files_;
 };

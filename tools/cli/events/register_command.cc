@@ -67,7 +67,8 @@ Json typed_setting(const std::string& key, const std::string& text) {
   const auto is_one_of = [&key](std::initializer_list<std::string_view> keys) {
     return std::ranges::find(keys, key) != keys.end();
   };
-  if (is_one_of({"sink", "phase", "url-template", "allow-omitted"})) return text == "true";
+  if (is_one_of({"sink", "phase", "url-template", "allow-omitted", "allow-unfilled"}))
+    return text == "true";
   if (is_one_of({"max-bytes", "keep", "count", "attempts", "priority", "max-attempts"})) {
     if (const auto number = parse_size(text)) return *number;
   }
