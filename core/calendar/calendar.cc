@@ -80,7 +80,8 @@ Result<Calendar> Calendar::parse(const std::vector<std::string>& when, ZonePtr z
       calendar.warning_ = "when " + shown(text) +
                           " has weekday numbers beside a `?`. Here 1 is Monday, as in cron, but in "
                           "Quartz 1 is Sunday, so a line from Quartz fires one day late. Write the "
-                          "names of the days, for example mon-fri";
+                          "names of the days, for example mon-fri, or * instead of ? for cron's "
+                          "numbers";
     }
     calendar.whens_.push_back(*one);
   }

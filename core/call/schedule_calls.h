@@ -24,14 +24,18 @@ struct ChangeSchedule {
   wire::ChangeId change{};  // For kRun, the ID of the new job or event.
   Declarer by{};
   ScheduleDefinition definition{};
-  std::vector<std::uint64_t> keep{};  // For kPrune, ascending values of schedule::name_hash().
-  NodeId at{};                        // The answering node. Zero means any node with a store.
+  // For kPrune and with `may_rename`, the schedule::name_hash() of each name that the caller
+  // declares, ascending.
+  std::vector<std::uint64_t> keep{};
+  NodeId at{};      // The answering node. Zero means any node with a store.
   WallTime time{};  // For kRun, `$due`. Otherwise the answering node sets the time of arrival.
   bool repeat = false;
   std::uint64_t handler = 0;  // For kSet, goes into the advert of the caller's own node. Not sent.
   bool changes_advert = false;         // The call has changed what this node declares. Not sent.
   NodeId to{};                         // The new home node of kMove.
   std::string credential{}, tenant{};  // Of the caller. The answering node sets both. Not sent.
+  ProgramIdentity program{};           // For kSet by a program.
+  bool may_rename = false;             // For kSet by a program that has just started.
 
   Action action() const {
     const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;
@@ -44,6 +48,7 @@ struct ChangeSchedule {
         .id(change);
     f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
     f.time(time).flag(repeat).id(to);
+    f.later_if(!program.names.empty(), [&] { f.one(program).flag(may_rename); });
   }
 };
 

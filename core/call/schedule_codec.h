@@ -32,6 +32,17 @@ struct ScheduleDefinition {
   }
 };
 
+// Tells programs apart, whatever their paths and versions. The values are of schedule::name_hash().
+struct ProgramIdentity {
+  static constexpr std::size_t kNames = 4;
+
+  std::vector<std::uint64_t> names{};  // Of ScheduleSpec::program. Empty if they are not known.
+  std::uint64_t handler = 0;           // Of ScheduleSpec::handler. 0 if the program has none.
+
+  bool operator==(const ProgramIdentity&) const = default;
+  void fields(auto& f) { f.numbers(names, kNames, UINT64_MAX).number(handler); }
+};
+
 // These two return kInvalid. Only core/schedule checks whether a schedule can fire.
 Result<void> check_schedule_name(std::string_view name);
 Result<ScheduleDefinition> to_definition(ScheduleSpec spec);

@@ -217,12 +217,20 @@ void ScheduleService::change_schedule(Ticket ticket, call::ChangeSchedule& call)
   call.credential = caller.names->credential;
   call.tenant = caller.names->tenant;
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
-  parts_.scheduler->change(turn_, call, parts_.room,
-                           [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
-                             auto body = body_of(std::move(answer));
-                             if (body) router_.pass_on_warning(ticket, *body);
-                             router_.close_call(ticket, std::move(body), after);
-                           });
+  parts_.scheduler->change(
+      turn_, call, parts_.room,
+      [this, ticket,
+       again = call.how == call::ChangeSchedule::How::kSet && call.program.handler != 0
+                   ? std::optional(call)
+                   : std::nullopt](Result<ScheduleAnswer> answer, const After& after) {
+        // The call is served again once the other stores have confirmed the
+        // new schedule, and is refused if another program's record has won.
+        if (answer && again && parts_.scheduler->must_wait(*again))
+          return parts_.waiting.add(Awaits::kSchedules, ticket, *again);
+        auto body = body_of(std::move(answer));
+        if (body) router_.pass_on_warning(ticket, *body);
+        router_.close_call(ticket, std::move(body), after);
+      });
 }
 
 void ScheduleService::serve(Ticket ticket, call::ViewSchedules& call) {

@@ -9,7 +9,9 @@ void ScheduleDeclarations::end_turn(bool may_ask) {
     const auto* member = node_.membership.find(node);
     node_.turn.note(
         LogCode::warning("schedule.defined_twice"),
-        "schedule " + name + " is also defined by a different program, at node " +
+        "schedule " + name +
+            " is also defined by a program of the same name with other code or another path, at "
+            "node " +
             (member != nullptr ? member->about().name : node.hex()) +
             ". The two share one schedule, so each gets only some of the runs. Give one of them "
             "another name (in Python with name=), unless they are two versions of one program");

@@ -7,6 +7,7 @@
 #include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
+#include "core/schedule/firing.h"
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/durable.h"
@@ -110,7 +111,9 @@ Result<void> CallRouter::prepare(PendingCalls::Entry& open, call::ChangeSchedule
   if (from != Caller::Kind::kNode)
     std::tie(call.by.node, call.by.node_name) = std::tie(node_.config.id, node_.config.name);
   if (from == Caller::Kind::kClient) call.by.kind = DeclaredBy::kPerson;
-  call.changes_advert = from == Caller::Kind::kProgram && node_.declared.follow(call);
+  call.changes_advert =
+      from == Caller::Kind::kProgram && node_.declared.follow(call, turn_.mono - node_.opened);
+  if (call.changes_advert) open.declares = schedule::name_hash(call.name);
   if (call.changes_advert) node_.renew_advert(turn_.mono + kTellDeclaredAfter);
   if (call.change.is_zero()) return fail(Code::kInvalid, "a change of a schedule needs an id");
   return {};

@@ -275,6 +275,10 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
 void CallRouter::answer_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = pending_calls_.close(ticket);
   if (!call) return;
+  if (call->declares != 0 && !answer && answer.error().code == Code::kInUse) {
+    node_.declared.undo(call->declares);
+    node_.renew_advert(turn_.mono);
+  }
   if (auto* added = answer ? std::get_if<Added>(&*answer) : nullptr) {
     OwnerChoice& choice = routing_.choice();
     if (!added->left_set.is_zero()) choice.on_owner_left(std::exchange(added->left_set, {}));

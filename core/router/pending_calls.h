@@ -65,12 +65,13 @@ class PendingCalls final {
     std::optional<JobId> waits{};           // The call waits until this job has finished.
     std::unique_ptr<call::Any> question{};  // The call that is forwarded.
     std::optional<std::size_t> part{};      // For an add in parts, the first job of the next part.
-    bool request = false;                   // The call waits for the replies to an event.
-    bool only_reads = false;                // As call::only_reads().
-    bool is_wait = false;                   // The call counts against the limits of waits.
-    bool last_part = false;                 // The call completes a remote caller's add in parts.
-    NodeId to{};                            // The node that answers. Zero means this node's owner.
-    bool relayable = false;                 // The call only reads the state of the node `to`.
+    std::uint64_t declares = 0;  // The hash of the schedule whose declaration the call changes.
+    bool request = false;        // The call waits for the replies to an event.
+    bool only_reads = false;     // As call::only_reads().
+    bool is_wait = false;        // The call counts against the limits of waits.
+    bool last_part = false;      // The call completes a remote caller's add in parts.
+    NodeId to{};                 // The node that answers. Zero means this node's owner.
+    bool relayable = false;      // The call only reads the state of the node `to`.
     std::unique_ptr<Relays> relays{};
     // Set during a search for a job at all owners. These owners do not have the job.
     std::optional<std::set<NodeId>> searched{};

@@ -8,6 +8,9 @@
 namespace headrace::schedule {
 namespace {
 
+// A schedule that a program sets later, or among more than these, is data and not part of its code.
+constexpr std::chrono::seconds kRenamesWithin{60};
+constexpr std::size_t kRenamesAmong = 256;
 constexpr std::size_t kHashBytes = sizeof(std::uint64_t);
 
 void append_hash(Bytes& bytes, std::uint64_t hash) {
@@ -27,13 +30,19 @@ std::uint64_t definition_hash(ScheduleDefinition definition) {
   return name_hash(call::to_bytes(std::move(definition)));
 }
 
-bool Declared::follow(call::ChangeSchedule& call) {
+bool Declared::follow(call::ChangeSchedule& call, Nanos since_start) {
   using How = call::ChangeSchedule::How;
   auto& [declared, removed, declarations, pruner] = *own_;
   const auto before = declared.size();
   const auto name = name_hash(call.name);
   if (call.how == How::kSet) {
     removed.erase(name);
+    call.may_rename = call.by.kind == DeclaredBy::kProgram && !call.program.names.empty() &&
+                      since_start < kRenamesWithin && before < kRenamesAmong;
+    if (call.may_rename) {
+      call.keep.clear();
+      for (const auto& one : declared) call.keep.push_back(one.first);
+    }
     const bool fits = before < limits::kSettings || declared.contains(name);
     if (call.by.kind != DeclaredBy::kPerson && fits) return declare(call, name);
     declared.erase(name);
@@ -50,10 +59,19 @@ bool Declared::follow(call::ChangeSchedule& call) {
   return declared.size() != before;
 }
 
+void Declared::undo(std::uint64_t name) {
+  if (own_->removed.contains(name)) {
+    own_->declared.insert(own_->removed.extract(name));
+  } else {
+    own_->declared.erase(name);
+    own_->declarations.erase(name);
+  }
+}
+
 bool Declared::declare(const call::ChangeSchedule& call, std::uint64_t name) {
   const Hashes before = own_hashes(name), hashes{definition_hash(call.definition), call.handler};
   const bool is_new = own_->declared.insert_or_assign(name, name_hash(call.by.source)).second;
-  own_->declarations[name] = {call.name, call.by, call.definition, hashes};
+  own_->declarations[name] = {call.name, call.by, call.definition, hashes, call.program};
   for (const auto& other : others_) {
     if (const auto theirs = find(other.first, name)) compare_handlers(other.first, name, *theirs);
   }

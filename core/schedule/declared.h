@@ -32,6 +32,7 @@ class Declared final {
     Declarer by{};
     ScheduleDefinition definition{};
     Hashes hashes{};
+    ProgramIdentity program{};
   };
   struct Own {
     using Names = std::map<std::uint64_t, std::uint64_t>;  // Name hash to the source's hash.
@@ -50,7 +51,9 @@ class Declared final {
       : self_(self), own_(own ? std::move(own) : std::make_shared<Own>()) {}
 
   // Tracks and completes a call of this node's program. Returns whether the advert has changed.
-  bool follow(call::ChangeSchedule& call);
+  bool follow(call::ChangeSchedule& call, Nanos since_start);
+  // Takes back what follow() has done for a call that a store has refused.
+  void undo(std::uint64_t name);
   const Own& own() const { return *own_; }
 
   // The two parts of an advert: the names, and the Hashes of each name.

@@ -95,6 +95,7 @@ void Exchange::on(Turn& turn, const NodeId& from, Other& other, const TellMarks&
   const bool comparing = std::exchange(other.comparing, false);
   if (tell.digest == digest_) {
     other.answered = std::max(other.answered, tell.number);
+    if (!other.again) hears_.complete(turn.wall, from);
   } else if (round_until_ || comparing) {
     hears_.differs(turn.mono, from);
   }

@@ -47,6 +47,8 @@ class Exchange final {
     // `node` has this node's marks up to `serial`.
     std::function<void(const NodeId& node, std::uint64_t serial)> has;
     std::function<void(MonoTime now, const NodeId& node)> differs;  // `node` has different records.
+    // `node` has the same records, and all its marks have arrived.
+    std::function<void(WallTime now, const NodeId& node)> complete;
   };
   Exchange(Marks& marks, Hears hears) : marks_(marks), hears_(std::move(hears)) {}
 

@@ -30,7 +30,8 @@ bool Mark::merge(const Mark& other) {
   const bool newer = other.last && rank(other) > rank(*this);
   if (newer) last = other.last;
   if (other.through > through) refusal = other.refusal;
-  bool changed = raise(through, other.through) || newer;
+  bool changed = gaps.merge(through, other.gaps, other.through) || newer;
+  changed |= raise(through, other.through);
   for (const auto count :
        {&ScheduleCounts::fired, &ScheduleCounts::caught_up, &ScheduleCounts::skipped,
         &ScheduleCounts::missed, &ScheduleCounts::refused}) {
@@ -46,6 +47,10 @@ bool Mark::merge(const ScheduleOutcome& ended) {
   if (outcome && rank(ended) <= rank(*outcome)) return false;
   outcome = ended;
   return true;
+}
+
+void Mark::advance(WallTime time) {
+  if (!raise(through, time)) gaps.close_through(time);
 }
 
 Result<void> Marks::open(Turn& turn, const Snapshot& store) {

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "core/call/schedule_codec.h"
+#include "core/schedule/gaps.h"
 #include "core/turn/turn.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
@@ -19,7 +20,7 @@ namespace headrace::schedule {
 struct Mark {
   std::string name{};
   std::uint64_t born = 0;  // Equals Record::born.
-  WallTime through{};      // All times up to here have been handled.
+  WallTime through{};      // All times up to here have been handled, except those in `gaps`.
   std::optional<Firing> last{};
   std::optional<ScheduleOutcome> outcome{};
   ScheduleCounts counts{};
@@ -27,17 +28,21 @@ struct Mark {
   // These two fields describe this node's own firings, and are never merged.
   std::vector<WallTime> stood_in{};  // Failover firings that the home node does not know yet.
   WallTime made{};                   // The last time for which it added a job as the home node.
+  Gaps gaps{};
 
   // These return whether the mark has changed.
   bool merge(const Mark& other);
   bool merge(const ScheduleOutcome& ended);
+  bool has_handled(WallTime time) const { return time <= through && !gaps.contains(time); }
+  // Handles the times up to `time`: in the oldest gaps, or else after `through`.
+  void advance(WallTime time);
   bool last_is_open() const { return last && (!outcome || outcome->job != last->id); }
 
   void fields(auto& f) {
     f.text(name, limits::kScheduleNameBytes).number(born);
     f.time(through).maybe(last).maybe(outcome).one(counts).text(refusal, limits::kErrorBytes);
     call::instants(f, stood_in, limits::kStoodIn);
-    f.time(made);
+    f.time(made).later_if(!gaps.empty(), [&] { f.one(gaps); });
   }
 };
 

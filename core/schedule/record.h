@@ -35,6 +35,9 @@ struct Record {
   bool failover_withheld = false;
   // The origin of the schedule's jobs. See JobInfo::credential and JobInfo::tenant.
   std::string credential{}, tenant{};
+  ProgramIdentity program{};  // Empty unless a program has declared the schedule.
+  // The schedule that the program has declared in place of this one. See programs.h.
+  std::string renamed_to{};
 
   ScheduleDefinition as_declared() const {
     ScheduleDefinition declared = definition;
@@ -49,6 +52,8 @@ struct Record {
     f.later(micros, std::uint64_t{0}).later(failover_withheld, false);
     f.later_if(!credential.empty(),
                [&] { f.text(credential, limits::kNameBytes).text(tenant, limits::kNameBytes); });
+    f.later_if(!program.names.empty() || !renamed_to.empty(),
+               [&] { f.one(program).text(renamed_to, limits::kScheduleNameBytes); });
     reached = WallTime{Micros{std::min<std::uint64_t>(micros, INT64_MAX)}};
   }
 };

@@ -44,7 +44,8 @@ std::vector<Redeclarer::Change> Redeclarer::on_answer(MonoTime now, const Schedu
     changes.push_back({{.name = ours.name,
                         .by = ours.by,
                         .definition = ours.definition,
-                        .handler = ours.hashes.handler}});
+                        .handler = ours.hashes.handler,
+                        .program = ours.program}});
     if (differs) {
       changes.back().note = "schedule " + ours.name +
                             " is changed back to this node's definition, because " +

@@ -4,8 +4,6 @@
 namespace headrace::schedule {
 namespace {
 
-// The time to meet a live home node, for a node that has just started or only knows of that home.
-constexpr Millis kMetWithin{5'000};
 // The wall clock may be set, and the machine may be suspended.
 constexpr Millis kLookAtClock{1'000};
 constexpr std::uint64_t kStepsATurn = 1'000;
@@ -22,8 +20,11 @@ Scheduler::Scheduler(NodeId self, SharedSettings& settings, const Declared& decl
       exchange_(marks_,
                 {[this](const Mark& mark) { return hear(mark); },
                  [this](const NodeId& node, std::uint64_t serial) { heard_by(node, serial); },
-                 [this](MonoTime now, const NodeId& node) { settings_.compare_soon(now, node); }}) {
-}
+                 [this](MonoTime now, const NodeId& node) { settings_.compare_soon(now, node); },
+                 [this](WallTime now, const NodeId& node) {
+                   heard_at_[node] = now;
+                   if (std::exchange(awaits_stores_, false)) assign_at_ = {};
+                 }}) {}
 
 Result<void> Scheduler::open(Turn& turn, const Snapshot& store) {
   opened_ = turn.mono;
@@ -41,6 +42,7 @@ Result<void> Scheduler::open(Turn& turn, const Snapshot& store) {
     }
   }
   doubt();
+  note_absence(turn.wall);
   return {};
 }
 
@@ -77,10 +79,17 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   entry.definition = definition_hash(record.as_declared());
   entry.mark = &marks_.of(name, record.born);
   entry.times = Times::make(name, record.definition, port_.find_zone);
+  if (is_new || record.since != entry.record.since) entry.defined_here = made_here;
+  // A move sets `since` too, but only a resume or a change of times gives up the earlier times.
+  if (!is_new && record.since != entry.record.since && record.home == entry.record.home &&
+      !entry.mark->gaps.empty()) {
+    entry.mark->gaps.close_through(record.since);
+    marks_.changed(*entry.mark, false);
+  }
   entry.record = std::move(record);
   count(entry, true);
   entry.declared_at = turn.mono;
-  entry.catches_up = {};
+  entry.catches_up = entry.filled_through = {};
   entry.told_orphan = false;
   if (is_new && made_here) {  // No node has a mark for this record yet.
     entry.role = Role::kHome;
@@ -165,6 +174,11 @@ bool Scheduler::is_orphan(const Now& now, const Entry& entry) const {
   return is_undeclared(now, entry) && !awaits_its_daemon(entry);
 }
 
+// While an instance of the program still declares the old name, the schedule goes on.
+bool Scheduler::is_renamed(const Entry& entry) const {
+  return !entry.record.renamed_to.empty() && !declared_.anywhere(name_hash(entry.name()));
+}
+
 // --- Who fires.
 
 void Scheduler::set_there(const NodeId& node, bool there) {
@@ -242,7 +256,30 @@ void Scheduler::doubt() {
   holding_ |= holds_jobs_;
 }
 
+void Scheduler::note_absence(WallTime now) {
+  back_at_ = now;
+  for (auto& [name, entry] : entries_) entry.defined_here = false;
+}
+
 // --- What others have fired.
+
+// Returns a store whose marks have not arrived since that time, or zero.
+NodeId Scheduler::unheard_store(WallTime since) const {
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kStoreNames);
+       at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+    const auto store = NodeId::parse(at->first.substr(kStoreNames.size()));
+    if (!store || !at->second.value || *store == self_ || settings_.is_retired(*store)) continue;
+    const auto heard = heard_at_.find(*store);
+    if (heard == heard_at_.end() || heard->second < since) return *store;
+  }
+  return {};
+}
+
+bool Scheduler::may_fill_gap(const Entry& entry) const {
+  const Gaps& gaps = entry.mark->gaps;
+  return !gaps.empty() && unheard_store(gaps.oldest().through).is_zero();
+}
 
 bool Scheduler::hear(const Mark& told) {
   Entry* entry = find(told.name, told.born);

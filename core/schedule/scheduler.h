@@ -6,6 +6,7 @@
 // time (Mark) are written in one batch. Before a node takes a schedule over, and after a stall, it
 // asks all other nodes for their marks in a round (Exchange). A new schedule first fires when the
 // other nodes have the same record, because one of them may have created the schedule too.
+// Times that an offline store may have fired are left as a gap until that store is heard (gaps.h).
 //
 // Owned by the StoreEngine. One thread. Only the first use of a time zone blocks. The cost of a
 // turn depends only on the schedules that are due.
@@ -75,7 +76,8 @@ class Scheduler final {
   // scheduler_calls.cc
   void change(Turn& turn, const call::ChangeSchedule& call, bool room, const Answered& answered);
   bool would_prune(const call::ChangeSchedule& call) const;
-  // Whether the call is a move that must wait until this node knows how far the schedule has come.
+  // Whether the call is a move that must wait until this node knows how far the schedule has come,
+  // or declares a handler for a new schedule that another program may have created too.
   bool must_wait(const call::ChangeSchedule& call) const;
   // Makes the replica set the home of this node's schedules. Call it in every turn.
   void move_to(Turn& turn, const NodeId& set);
@@ -117,15 +119,18 @@ class Scheduler final {
     bool unconfirmed = false;  // It is new, and other nodes may have a record of their own.
     bool firing = false;       // A firing is in progress.
     bool told_orphan = false;
+    bool defined_here = false;               // This node has set its times since `back_at_`.
     bool awaited_daemon = false;             // when its role was last assigned
     std::optional<WallTime> wakes{};         // The key in `timers_`.
     WallTime catches_up{};                   // All missed times up to here are caught up.
+    WallTime filled_through{};               // The same for the times in gaps.
     std::optional<WallTime> refused_time{};  // The last time whose job or event was refused.
     MonoTime declared_at{};
     Skips skips{};
 
     const std::string& name() const { return mark->name; }
     WallTime floor() const { return std::max(record.since, mark->through); }
+    bool is_open(WallTime time) const { return time > floor() || mark->gaps.contains(time); }
   };
 
   struct Unconfirmed {
@@ -145,11 +150,15 @@ class Scheduler final {
   bool fires_alone(const Record& record) const;
   void assign(const Now& now, Entry& entry);
   void doubt();
+  void note_absence(WallTime now);
   bool hear(const Mark& told);
   void heard_by(const NodeId& node, std::uint64_t serial);
   bool is_undeclared(const Now& now, const Entry& entry) const;
   bool awaits_its_daemon(const Entry& entry) const;
   bool is_orphan(const Now& now, const Entry& entry) const;
+  bool is_renamed(const Entry& entry) const;
+  NodeId unheard_store(WallTime since) const;
+  bool may_fill_gap(const Entry& entry) const;
 
   // scheduler_clock.cc
   void follow_clock(Turn& turn);
@@ -161,6 +170,10 @@ class Scheduler final {
   static bool is_armed(const Entry& entry);
   void arm(Entry& entry, WallTime not_before = {});
   std::uint64_t step(Turn& turn, Entry& entry);
+  bool leave_gap(Entry& entry, WallTime due);
+  std::uint64_t fill_gap(Turn& turn, Entry& entry);
+  void pass_over(Entry& entry, WallTime due, const Times::Pause& pause);
+  void begin_firing(Turn& turn, Entry& entry, WallTime due, bool caught_up);
   std::optional<WallTime> expiry_of(const Now& now, const Entry& entry, WallTime due) const;
   void fire(Turn& turn, Entry& entry, const FiringContext& occasion, Port::Done done);
   void fired(Turn& turn, Entry& entry, const FiringContext& occasion, const Result<Port::Run>& run);
@@ -168,6 +181,11 @@ class Scheduler final {
 
   // scheduler_calls.cc
   Result<ScheduleAnswer> set(Turn& turn, const call::ChangeSchedule& call, bool room);
+  Result<void> check_set(const call::ChangeSchedule& call, const Record* before, const Times& times,
+                         const ScheduleDefinition& definition) const;
+  std::vector<std::string> earlier_names(const call::ChangeSchedule& call,
+                                         const Record& record) const;
+  void continue_from(Record& record, const Entry& earlier, bool is_new) const;
   Result<ScheduleAnswer> amend(Turn& turn, const call::ChangeSchedule& call);
   Result<ScheduleAnswer> move(Turn& turn, const call::ChangeSchedule& call);
   Result<void> give_home(Turn& turn, const Entry& entry, const NodeId& home,
@@ -185,16 +203,21 @@ class Scheduler final {
                           bool changes) const;
   bool stays_removed(const Record& before, const Declarer& by, bool changes) const;
   Error no_room() const;
+  bool is_store(const NodeId& node) const;
   bool is_same(const Declarer& one, const Declarer& other) const;
   bool is_pruned(const Entry& entry, const call::ChangeSchedule& call) const;
 
   // scheduler_view.cc
   static std::string describe(const Declarer& declarer);
+  static std::string rename_remark(const Record& record);
+  std::string gap_remark(const Entry& entry) const;
   Error not_found(const std::string& name) const;
   ScheduleRow row_of(const Now& now, const Entry& entry) const;
 
   static constexpr Millis kStoodStill{2'000};  // Shorter than the failure detection time.
-  static constexpr Millis kFarAhead{60'000};   // More than the clocks of a network differ.
+  // The time to meet a live home node, for a node that has just started or only knows of that home.
+  static constexpr Millis kMetWithin{5'000};
+  static constexpr Millis kFarAhead{60'000};  // More than the clocks of a network differ.
 
   const NodeId self_;
   SharedSettings& settings_;
@@ -213,7 +236,10 @@ class Scheduler final {
   Conditions conditions_;
   std::map<NodeId, MonoTime> absent_;  // When the failover begins for each missing home node.
   std::set<NodeId> refused_;
-  std::set<NodeId> away_;  // The home nodes whose failover has begun.
+  WallTime back_at_{};                   // When this node's last outage or long stall ended.
+  std::map<NodeId, WallTime> heard_at_;  // When all marks of each store last arrived.
+  bool awaits_stores_ = false;           // A gap may be waiting for such marks.
+  std::set<NodeId> away_;                // The home nodes whose failover has begun.
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
   std::deque<Unconfirmed> unconfirmed_;  // The oldest first.

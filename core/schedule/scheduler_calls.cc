@@ -1,5 +1,6 @@
 // Scheduler: the calls that change schedules.
 #include "core/base/random_id.h"
+#include "core/schedule/programs.h"
 #include "core/schedule/scheduler.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/schedules.h"
@@ -37,24 +38,9 @@ void redefine(Record& record, const ScheduleDefinition& to, const Times& times, 
   record.failover_withheld &= to.failover;
 }
 
-// A new release of a program often has another directory, and its instances have other arguments.
-std::string_view program_file(std::string_view source) {
-  source = source.substr(0, source.rfind(" #"));
-  return source.substr(source.rfind('/') + 1);
-}
-
-// Whether a program attaches a function to the schedule of another program, which has ended. While
-// both programs run, Declared compares their handlers instead.
-bool is_taken_over(const Record& before, const call::ChangeSchedule& call,
-                   const Declared& declared) {
-  const Declarer& first = before.declarer;
-  if (first.kind != DeclaredBy::kProgram || call.by.kind != DeclaredBy::kProgram ||
-      first.source == kSomeSource || program_file(first.source) == program_file(call.by.source)) {
-    return false;
-  }
-  if (first.node != call.by.node && declared.at(first.node, name_hash(call.name))) return false;
-  const auto job = to_spec(call.definition).job;
-  return job && job->topic == "schedule." + call.name;
+bool repeats(const Times& times, WallTime now) {
+  const auto next = times.next(now);
+  return next && times.next(*next);
 }
 
 }  // namespace
@@ -105,9 +91,11 @@ Result<void> Scheduler::give_home(Turn& turn, const Entry& entry, const NodeId& 
 }
 
 bool Scheduler::must_wait(const call::ChangeSchedule& call) const {
-  const auto at = call.how == How::kMove ? entries_.find(call.name) : entries_.end();
-  return at != entries_.end() && at->second.role == Role::kHome &&
-         (!at->second.informed || at->second.firing);
+  const auto at = entries_.find(call.name);
+  if (at == entries_.end()) return false;
+  const Entry& entry = at->second;
+  if (call.how == How::kSet) return call.program.handler != 0 && entry.unconfirmed;
+  return call.how == How::kMove && entry.role == Role::kHome && (!entry.informed || entry.firing);
 }
 
 Result<ScheduleAnswer> Scheduler::move(Turn& turn, const call::ChangeSchedule& call) {
@@ -168,7 +156,13 @@ Record Scheduler::begin_anew(Record record, WallTime now) {
           .since = now,
           .reached = record.reached,
           .credential = std::move(record.credential),
-          .tenant = std::move(record.tenant)};
+          .tenant = std::move(record.tenant),
+          .program = std::move(record.program)};
+}
+
+bool Scheduler::is_store(const NodeId& node) const {
+  return settings_.find(std::string(kStoreNames) + node.hex()) != nullptr &&
+         !settings_.is_retired(node);
 }
 
 // A node with a store is recognized by its ID. A node without a store has a new ID at each start. A
@@ -177,11 +171,7 @@ bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
   if (one.source == kSomeSource) return one.node == other.node && other.kind != DeclaredBy::kPerson;
   if (one.kind != other.kind) return false;
   if (one.node == other.node) return one.kind == DeclaredBy::kProgram || one.source == other.source;
-  const auto keeps = [&](const NodeId& node) {
-    return settings_.find(std::string(kStoreNames) + node.hex()) != nullptr &&
-           !settings_.is_retired(node);
-  };
-  return (one.kind == DeclaredBy::kFile || !keeps(one.node)) && one.source == other.source &&
+  return (one.kind == DeclaredBy::kFile || !is_store(one.node)) && one.source == other.source &&
          one.host == other.host;
 }
 
@@ -205,14 +195,9 @@ std::string Scheduler::warning_for(const Record& before, const call::ChangeSched
     return declares + ", which " + describe(ended->by) + " removed at " +
            format_rfc3339(ended->at) +
            (stays_removed(before, call.by, changes)
-                ? ": a starting worker restores the schedules of its tasks; any other schedule "
+                ? ": the schedule "
                   "stays removed until its definition changes or you run `headrace schedule resume`"
                 : ": the schedule is restored");
-  }
-  if (is_taken_over(before, call, declared_)) {
-    return declares + ", which " + describe(before.declarer) +
-           " defined before. The two share one schedule and its waiting jobs. Give one of them "
-           "another name (in Python with name=), unless they are two versions of one program";
   }
   if (!changes || is_same(before.declarer, call.by)) return {};
   if (!by_person)
@@ -224,6 +209,63 @@ std::string Scheduler::warning_for(const Record& before, const call::ChangeSched
          " back the next time it defines the schedule";
 }
 
+// `before` is null if the name is new.
+Result<void> Scheduler::check_set(const call::ChangeSchedule& call, const Record* before,
+                                  const Times& times, const ScheduleDefinition& definition) const {
+  const bool is_declared = !declared_.by_whom(name_hash(call.name), call.by.node).is_zero();
+  if (before != nullptr && belongs_to_other_program(*before, call, is_declared)) {
+    return fail(Code::kInUse,
+                "cannot define schedule " + call.name + ", because it belongs to " +
+                    describe(before->declarer) +
+                    ", and two programs would each lose runs; choose another name (in Python with "
+                    "name=), or run `headrace schedule remove " +
+                    call.name + "` if this program replaces that one");
+  }
+  // A program sets its schedules at each start, also after they have finished.
+  const bool is_known = before != nullptr && has_same_times(before->definition, definition);
+  if (is_known || definition.last || times.next(times.since_for_first(call.time))) return {};
+  return fail(Code::kInvalid, "schedule " + call.name +
+                                  " would never fire, because its times have passed in the time "
+                                  "zone " +
+                                  times.zone() + "; give a later time or another `tz`");
+}
+
+// The schedules that `record` replaces, because its program has renamed them.
+std::vector<std::string> Scheduler::earlier_names(const call::ChangeSchedule& call,
+                                                  const Record& record) const {
+  std::vector<std::string> names;
+  if (!call.may_rename || is_of_task(record)) return names;
+  const bool is_function = record.program.handler != 0;
+  for (const auto& [name, entry] : entries_) {
+    const Record& older = entry.record;
+    if (name == call.name || !older.renamed_to.empty() || !entry.times ||
+        !may_be_renamed(older, record)) {
+      continue;
+    }
+    // Each instance with a store of its own may have a schedule of its own.
+    if (older.declarer.node != call.by.node && is_store(older.declarer.node)) continue;
+    const bool is_kept = std::ranges::binary_search(call.keep, name_hash(name));
+    // Several schedules with one job differ by their names or times, and none replaces another.
+    if (!is_function && (is_kept || !names.empty())) return {};
+    if (!is_kept &&
+        (has_same_times(older.definition, record.definition) || repeats(*entry.times, call.time))) {
+      names.push_back(name);
+    }
+  }
+  return names;
+}
+
+// A renamed schedule goes on where its earlier name has stopped. A function may be a new one.
+void Scheduler::continue_from(Record& record, const Entry& earlier, bool is_new) const {
+  if (!has_same_times(earlier.record.definition, record.definition)) return;
+  if (record.renamed_to == earlier.name()) {
+    record.since = std::max(record.since, earlier.floor());
+  } else if (is_new && record.program.handler == 0 && !earlier.record.suspended &&
+             earlier.role == Role::kHome && earlier.informed && !earlier.firing) {
+    record.since = earlier.floor();
+  }
+}
+
 Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& call, bool room) {
   const auto times = Times::make(call.name, call.definition, port_.find_zone);
   if (!times) return fail(times.error());
@@ -233,10 +275,13 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
   const bool known = at != entries_.end();
   const bool changes = !known || at->second.record.as_declared() != definition;
   if (changes && !room) return fail(no_room());
+  if (auto good = check_set(call, known ? &at->second.record : nullptr, *times, definition); !good)
+    return fail(good.error());
   auto warning = known ? warning_for(at->second.record, call, changes) : "";
   if (!known || !stays_removed(at->second.record, call.by, changes)) {
     Record record = known ? at->second.record : Record{};
-    if (!known || record.ended) record = begin_anew({.reached = record.reached}, call.time);
+    const bool is_new = !known || record.ended;
+    if (is_new) record = begin_anew({.reached = record.reached}, call.time);
     // A needless write could undo a change that is on its way here. So if several nodes declare the
     // same definition, the first stays on record while it runs.
     const Declarer& first = record.declarer;
@@ -245,21 +290,34 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
         (first.kind != DeclaredBy::kPerson && call.by.kind != DeclaredBy::kPerson &&
          first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
     const bool is_vague = first.source == kSomeSource && first.node == call.by.node;
-    if (record.as_declared() != definition || !stays || is_vague ||
-        is_taken_over(record, call, declared_)) {
+    if (call.by.kind != DeclaredBy::kProgram) {
+      record.program = {};
+    } else if (room && (call.program.handler != 0 || record.program.handler == 0) &&
+               (record.program.names.empty() || !stays || is_same(first, call.by))) {
+      record.program =
+          call.program;  // A handler stays on record if another program sets the times.
+    }
+    if (record.as_declared() != definition || !stays || is_vague) {
       record.declarer = call.by;
       set_origin(record, call);
     } else if (record.credential.empty() || is_same(first, call.by)) {
       set_origin(record, call);
     }
     redefine(record, definition, *times, call.time);
+    const auto earlier = is_new || !record.renamed_to.empty() ? earlier_names(call, record)
+                                                              : std::vector<std::string>{};
+    for (const auto& name : earlier) continue_from(record, entries_.at(name), is_new);
+    record.renamed_to.clear();
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
+    for (const auto& name : earlier) {
+      Record older = entries_.at(name).record;
+      older.renamed_to = call.name;
+      if (auto kept = put(turn, name, older, call.change); !kept) return fail(kept.error());
+    }
   }
   const auto now = entries_.find(call.name);
   if (now == entries_.end()) return fail(not_found(call.name));  // A repeat after the removal.
   now->second.declared_at = turn.mono;
-  if (!times->warning().empty())
-    warning += (warning.empty() ? "schedule " + call.name + ": " : "; ") + times->warning();
   ScheduleAnswer answer{.rows = {row_of(turn, now->second)}, .warning = warning};
   if (!warning.empty()) answer.rows.front().info.remark = fit_text(warning, limits::kErrorBytes);
   return answer;
@@ -275,6 +333,8 @@ Result<ScheduleAnswer> Scheduler::amend(Turn& turn, const call::ChangeSchedule& 
   if (!call.tenant.empty() && (at->second.record.ended || record.suspended))
     set_origin(record, call);
   set_suspended(record, call.how == How::kSuspend, call.time);
+  if (call.how == How::kResume && !std::exchange(record.renamed_to, {}).empty())
+    go_on_from(record, call.time);
   return put(turn, call.name, record, call.change).and_then([&] {
     return view(turn, {call.name});
   });
@@ -285,6 +345,19 @@ Result<ScheduleAnswer> Scheduler::remove(Turn& turn, const call::ChangeSchedule&
   if (at == entries_.end() || at->second.record.ended) {
     if (call.repeat) return ScheduleAnswer{};
     return fail(not_found(call.name));
+  }
+  // Removing and resuming is the remedy for a schedule that waits for its home or for the clock.
+  const Entry& entry = at->second;
+  const bool is_stuck = who_fires(entry.record).is_zero() || entry.floor() > turn.wall + kFarAhead;
+  const NodeId worker = declared_.by_whom(
+      name_hash(call.name), call.by.kind == DeclaredBy::kProgram ? call.by.node : NodeId{});
+  if (!worker.is_zero() && !is_stuck && is_of_task(entry.record)) {
+    const auto name = port_.name_of(worker);
+    return fail(Code::kInUse,
+                "cannot remove schedule " + call.name + ", because the running worker " +
+                    (name.empty() ? worker.hex() : name) +
+                    " defines it for a task; to stop its runs, use `headrace schedule suspend " +
+                    call.name + "`, and to remove it, delete schedule= from the task");
   }
   return end(turn, call.name, call).map([] { return ScheduleAnswer{}; });
 }

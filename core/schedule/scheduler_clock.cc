@@ -17,7 +17,10 @@ void Scheduler::follow_clock(Turn& turn) {
   if (digest_ == 0) return looked_at_.reset();  // Removed schedules have no times.
   const auto before = std::exchange(looked_at_, turn.wall);
   if (before && turn.wall > *before + kStoodStill) doubt();
+  if (before && turn.wall > *before + kMetWithin) note_absence(turn.wall);
   if (before && turn.wall >= *before) return;
+  back_at_ = std::min(back_at_, turn.wall);
+  for (auto& [store, heard] : heard_at_) heard = std::min(heard, turn.wall);
   bool told = false;
   for (auto& [name, entry] : entries_) {
     arm(entry);  // A postponed schedule would otherwise wait until its wake-up time comes again.

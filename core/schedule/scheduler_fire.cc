@@ -26,7 +26,8 @@ void Scheduler::arm(Entry& entry, WallTime not_before) {
   if (const auto was = std::exchange(entry.wakes, {})) timers_.erase({*was, entry.name()});
   if (!is_armed(entry) || entry.firing) return;
   WallTime wakes{};  // at once
-  if (!looked_at_ || !is_stranded(entry, *looked_at_)) {
+  awaits_stores_ |= !entry.mark->gaps.empty();
+  if (!may_fill_gap(entry) && (!looked_at_ || !is_stranded(entry, *looked_at_))) {
     const auto due = entry.times->next(entry.floor());
     if (!due) return;
     wakes = *due + entry.times->jitter_of(firing_id(entry.name(), *due));
@@ -47,11 +48,21 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
     arm(entry, turn.wall + kLookAgain);  // Its declarer may be about to change or remove it.
     return 1;
   }
+  if (is_renamed(entry)) {
+    if (!std::exchange(entry.told_orphan, true)) {
+      turn.note(LogCode::info("schedule.renamed"),
+                "schedule " + mark.name + " does not fire: " + rename_remark(entry.record));
+    }
+    arm(entry, turn.wall + kTryAgain);  // The program may still declare the old name.
+    return 1;
+  }
+  if (may_fill_gap(entry)) return fill_gap(turn, entry);
   const bool was_set = entry.floor() < kClockIsSet && turn.wall >= kClockIsSet;
   if (!was_set && due > turn.wall) {  // is_stranded() was true when the timer was set.
     is_stranded(entry, turn.wall) ? restart(turn, entry) : arm(entry);
     return 1;
   }
+  if (!was_set && leave_gap(entry, due)) return 1;
   const auto reached = entry.record.reached;
   const bool is_missed =
       !was_set && due > entry.catches_up && entry.times->is_missed(due, turn.wall);
@@ -65,27 +76,71 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
     if (entry.record.definition.catch_up == CatchUp::kAll) entry.catches_up = pause.through;
   }
   if (was_set || pause.passed >= due) {
-    mark.through = pause.passed;
-    const bool was_refused = due == entry.refused_time;
-    (was_refused ? mark.counts.refused : mark.counts.missed) += pause.missed;
-    (was_refused ? totals_.refused : totals_.missed) += pause.missed;
-    marks_.changed(mark, true);
-    arm(entry);
+    pass_over(entry, due, pause);
   } else {
-    entry.firing = true;
-    arm(entry);
-    warn(turn, entry);
-    const bool caught_up = due <= std::max(pause.through, entry.catches_up);
-    fire(turn, entry,
-         {.name = mark.name,
-          .due = due,
-          .id = firing_id(mark.name, due),
-          .caught_up = caught_up,
-          .may_repeat = due <= reached || due == entry.record.definition.first,
-          .expires = expiry_of(turn, entry, due)},
-         {});
+    begin_firing(turn, entry, due, due <= std::max(pause.through, entry.catches_up));
   }
   return 1 + pause.cost / kTimesAStep;
+}
+
+// Puts off the times of this node's absence, if a store that may have fired them is not heard.
+bool Scheduler::leave_gap(Entry& entry, WallTime due) {
+  if (due > back_at_ || entry.defined_here || !entry.record.definition.failover) return false;
+  const auto fires_at = due + entry.times->jitter_of(firing_id(entry.name(), due));
+  if (fires_at > back_at_ || unheard_store(back_at_).is_zero()) return false;
+  // No store is awaited for times that would not be caught up anyway.
+  if (entry.record.definition.catch_up == CatchUp::kNone &&
+      entry.times->is_missed(due, looked_at_.value_or(back_at_))) {
+    return false;
+  }
+  Mark& mark = *entry.mark;
+  mark.gaps.add({entry.floor(), back_at_});
+  mark.through = back_at_;
+  marks_.changed(mark, true);
+  arm(entry);
+  return true;
+}
+
+std::uint64_t Scheduler::fill_gap(Turn& turn, Entry& entry) {
+  const Gaps::Gap gap = entry.mark->gaps.oldest();
+  const auto due = entry.times->next(gap.after).value_or(WallTime::max());
+  Times::Pause pause;
+  if (due > gap.through) {
+    pause.passed = gap.through;
+  } else if (due > entry.filled_through && entry.times->is_missed(due, turn.wall)) {
+    pause = entry.times->sort_out_range(due, gap.through);
+    if (entry.record.definition.catch_up == CatchUp::kAll) entry.filled_through = pause.through;
+  }
+  if (due > gap.through || pause.passed >= due) {
+    pass_over(entry, due, pause);
+  } else {
+    begin_firing(turn, entry, due, true);
+  }
+  return 1 + pause.cost / kTimesAStep;
+}
+
+void Scheduler::pass_over(Entry& entry, WallTime due, const Times::Pause& pause) {
+  Mark& mark = *entry.mark;
+  mark.advance(pause.passed);
+  const bool was_refused = due == entry.refused_time;
+  (was_refused ? mark.counts.refused : mark.counts.missed) += pause.missed;
+  (was_refused ? totals_.refused : totals_.missed) += pause.missed;
+  marks_.changed(mark, true);
+  arm(entry);
+}
+
+void Scheduler::begin_firing(Turn& turn, Entry& entry, WallTime due, bool caught_up) {
+  entry.firing = true;
+  arm(entry);
+  warn(turn, entry);
+  fire(turn, entry,
+       {.name = entry.name(),
+        .due = due,
+        .id = firing_id(entry.name(), due),
+        .caught_up = caught_up,
+        .may_repeat = due <= entry.record.reached || due == entry.record.definition.first,
+        .expires = expiry_of(turn, entry, due)},
+       {});
 }
 
 // While a schedule's program is down, another node goes on firing. If that program is also the only
@@ -119,9 +174,9 @@ void Scheduler::fire(Turn& turn, Entry& entry, const FiringContext& occasion, Po
     if (!occasion.by_hand) {
       const bool stood_still =
           doubts != doubts_ || now.wall > looked_at_.value_or(now.wall) + kStoodStill;
-      if (still == nullptr || !is_armed(*still) || still->floor() >= occasion.due || stood_still)
+      if (still == nullptr || !is_armed(*still) || !still->is_open(occasion.due) || stood_still)
         return fail(Code::kClosed, "it is overtaken");
-      still->mark->through = occasion.due;
+      still->mark->advance(occasion.due);
     }
     now.batch(Level::kDisk);
     has_fired_ = true;
@@ -185,7 +240,7 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
   // A job that was only found may be the home node's own, which the home would then drop.
   if (!run->skipped && !run->event && !run->found && !occasion.by_hand) {
     if (entry.role == Role::kHome) {
-      mark.made = occasion.due;
+      mark.made = std::max(mark.made, occasion.due);
     } else if (mark.stood_in.size() < limits::kStoodIn) {
       mark.stood_in.push_back(occasion.due);
       stood_in_[mark.name] = marks_.serial();

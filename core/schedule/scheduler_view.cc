@@ -24,6 +24,26 @@ Error Scheduler::not_found(const std::string& name) const {
                                format_rfc3339(ended->at) + "; `resume` brings it back"};
 }
 
+std::string Scheduler::rename_remark(const Record& record) {
+  return "its program now defines schedule " + record.renamed_to +
+         " instead; remove the old schedule, or resume it to fire both";
+}
+
+// Empty unless a missed time waits for a store that is offline.
+std::string Scheduler::gap_remark(const Entry& entry) const {
+  if (entry.mark->gaps.empty()) return {};
+  const auto& gap = entry.mark->gaps.oldest();
+  const auto due = entry.times->next(gap.after);
+  const NodeId store = unheard_store(gap.through);
+  if (!due || *due > gap.through || store.is_zero()) return {};
+  auto name = port_.name_of(store);
+  if (name.empty()) name = store.hex();
+  return "its time " + format_rfc3339(*due) + " is not caught up until store " + name +
+         " is heard, which may have fired that time; start that store, or run `headrace host "
+         "forget " +
+         name + "` if it will not return";
+}
+
 ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   const Record& record = entry.record;
   const Mark& mark = *entry.mark;
@@ -39,7 +59,7 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   if (info.home_name.empty())
     info.home_name = info.home == record.home ? record.home_name : info.home.hex();
   info.fires_at_name = port_.name_of(info.fires_at);
-  auto time = entry.times && !record.ended
+  auto time = entry.times && !record.ended && !is_renamed(entry)
                   ? entry.times->next(std::max(entry.floor(), now.wall - record.definition.jitter))
                   : std::nullopt;
   for (; time && info.next.size() < kPreview; time = entry.times->next(*time))
@@ -53,7 +73,10 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   if (record.ended) return is(ScheduleState::kRemoved, {});
   if (!entry.times) return is(ScheduleState::kWaiting, entry.times.error().message);
   if (record.suspended) return is(ScheduleState::kSuspended, {});
-  if (!entry.times->next(entry.floor()))
+  if (is_renamed(entry)) return is(ScheduleState::kFinished, rename_remark(record));
+  if (const auto remark = gap_remark(entry); !remark.empty() && !info.fires_at.is_zero())
+    return is(info.next.empty() ? ScheduleState::kWaiting : ScheduleState::kActive, remark);
+  if (!entry.times->next(entry.floor()) && mark.gaps.empty())
     return is(ScheduleState::kFinished,
               mark.through > record.since
                   ? ""
@@ -115,7 +138,8 @@ std::vector<std::pair<std::string, WallTime>> Scheduler::find_late(WallTime now)
   constexpr Millis kRetryWithin{2'000};
   std::vector<std::pair<std::string, WallTime>> late;
   for (const auto& [name, entry] : entries_) {
-    if (entry.role == Role::kNone || !entry.times || entry.record.suspended || entry.record.ended)
+    if (entry.role == Role::kNone || !entry.times || entry.record.suspended || entry.record.ended ||
+        is_renamed(entry))
       continue;
     const WallTime reached = entry.floor();
     if (reached <= now && entry.wakes > now + kRetryWithin) continue;

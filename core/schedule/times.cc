@@ -106,6 +106,14 @@ WallTime Times::before(WallTime time, WallTime first) const {
 Times::Pause Times::sort_out(WallTime first, WallTime now) const {
   auto through = before(now - jitter_ - kLeastGrace, first);
   if (!is_missed(through, now)) through = before(through, first);
+  return apply_rule(first, through);
+}
+
+Times::Pause Times::sort_out_range(WallTime first, WallTime last) const {
+  return apply_rule(first, before(last + kTick, first));
+}
+
+Times::Pause Times::apply_rule(WallTime first, WallTime through) const {
   Pause pause{through, through};
   if (catch_up_ != CatchUp::kNone) {
     auto oldest = through;

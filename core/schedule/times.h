@@ -37,9 +37,12 @@ class Times final {
   };
   // `first` is the earliest time that has not been handled. is_missed() must be true for it.
   Pause sort_out(WallTime first, WallTime now) const;
+  // The same for the missed times from `first` up to `last`, which need not be a time itself.
+  Pause sort_out_range(WallTime first, WallTime last) const;
 
  private:
   Times(calendar::Calendar times, std::string_view zone, const ScheduleDefinition& definition);
+  Pause apply_rule(WallTime first, WallTime through) const;
   WallTime before(WallTime time, WallTime first) const;
 
   calendar::Calendar calendar_;

@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "core/schedule/firing.h"
+#include "core/schedule/programs.h"
 #include "headrace/limits/messages.h"
 #include "transport/system/programs.h"
 
@@ -74,6 +75,18 @@ Declarer this_declarer(DeclaredBy kind, std::string_view path) {
 
 std::uint64_t handler_hash(std::string_view handler) {
   return handler.empty() ? 0 : schedule::name_hash((this_program().code + '\n').append(handler));
+}
+
+ProgramIdentity program_identity(const ScheduleSpec& spec) {
+  ProgramIdentity identity;
+  for (const auto& name : spec.program) {
+    if (identity.names.size() < ProgramIdentity::kNames)
+      identity.names.push_back(schedule::name_hash(name));
+  }
+  if (identity.names.empty())
+    identity.names.push_back(schedule::name_hash(schedule::program_file(this_program().name)));
+  if (!spec.handler.empty()) identity.handler = schedule::name_hash(spec.handler);
+  return identity;
 }
 
 }  // namespace headrace::control

@@ -19,7 +19,10 @@ using ScheduleChange = call::ChangeSchedule::How;
 Result<ScheduleDefinition> checked(std::string_view name, ScheduleSpec spec) {
   return to_definition(std::move(spec)).and_then([&](ScheduleDefinition definition) {
     return schedule::Times::make(name, definition, runtime::given_zone)
-        .map([&](const schedule::Times& times) {
+        .and_then([&](const schedule::Times& times) -> Result<ScheduleDefinition> {
+          // Times::make() accepts an ambiguous line, because a stored schedule may have one.
+          if (!times.warning().empty())
+            return fail(Code::kInvalid, "schedule " + std::string(name) + ": " + times.warning());
           definition.tz = times.zone();
           return std::move(definition);
         });
@@ -69,12 +72,15 @@ Result<void> check_schedule(std::string_view name, const ScheduleSpec& spec) {
 Result<ScheduleInfo> Schedules::set(std::string name, ScheduleSpec spec, Millis timeout) {
   const bool keep = spec.keep;
   const auto handler = control::handler_hash(spec.handler);
+  auto program = control::program_identity(spec);
   auto definition = checked(name, std::move(spec));
   if (!definition) return fail(definition.error());
-  return change_schedule(
-             {target_, timeout},
-             {.name = std::move(name), .definition = std::move(*definition), .handler = handler},
-             keep)
+  return change_schedule({target_, timeout},
+                         {.name = std::move(name),
+                          .definition = std::move(*definition),
+                          .handler = handler,
+                          .program = std::move(program)},
+                         keep)
       .and_then(the_schedule);
 }
 

@@ -150,6 +150,27 @@ def handler_identity(function: Any) -> str:
     return f"{zlib.crc32((ascii(parts) + launched_file(function)).encode()):08x}"
 
 
+def program_names(function: Any) -> list[str]:
+    """Returns the names that stay the same in other versions and at other paths of a program.
+
+    These are the function's module, and the main script unless that is only a launcher.
+    """
+    names = getattr(inspect.unwrap(function), "__globals__", {})
+    main = vars(sys.modules["__main__"]) if "__main__" in sys.modules else {}
+    found = [_module_name(names) or _module_name(main)]
+    file, script = names.get("__file__"), main.get("__file__")
+    folder = os.path.join(os.path.dirname(os.path.abspath(script or "")), "")
+    if file and script and os.path.abspath(file).startswith(folder):
+        found.append(_module_name(main))
+    return [name for name in dict.fromkeys(found) if name]
+
+
+def _module_name(names: Mapping[str, Any]) -> str:
+    """Gives a script the name under which it would be imported."""
+    name: str = getattr(names.get("__spec__"), "name", "")
+    return name or os.path.splitext(os.path.basename(names.get("__file__") or ""))[0]
+
+
 def launched_file(function: Any) -> str:
     """Returns the function's file if a launcher has loaded that file, and otherwise "".
 

@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import builtins
+import os
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import datetime
 from itertools import pairwise
 from types import CodeType
 from typing import TYPE_CHECKING, Any
 
 from . import _log, _redefinitions
-from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound, _to_seconds
+from ._headrace import Consumer, Forbidden, Invalid, JobHandle, Node, NotFound, _to_seconds
 from ._schedule_info import ScheduleInfo, schedule_info
 from ._schedule_spec import (
     Made,
     ScheduleOptions,
     Whens,
     handler_identity,
+    program_names,
     schedule_fields,
     when_texts,
 )
@@ -95,7 +98,10 @@ class Schedule:
         return made
 
     def remove(self, timeout: Seconds = 30.0) -> None:
-        """Removes the schedule and frees its name, but leaves the jobs that it created."""
+        """Removes the schedule and frees its name, but leaves the jobs that it created.
+
+        Raises `InUse` if a running worker defines the schedule for a task. Use `suspend()` then.
+        """
         self._calls.remove(self.name, timeout)
         self._of._taken.discard(self.name)
 
@@ -128,7 +134,8 @@ class Schedules:
         """Creates a schedule, or replaces the one with this name.
 
         Pass either `job` or `event`. See `ScheduleOptions` for the options. If someone else has
-        removed the schedule, setting it unchanged leaves it in the state `"removed"`.
+        removed the schedule, setting it unchanged leaves it in the state `"removed"`. Raises
+        `InUse` if another program's schedule has the name, and `Invalid` if all times have passed.
 
         Args:
             when: A cron expression (`"0 3 * * *"`), a phrase (`"every 5m"`, `"daily 03:00"`,
@@ -141,14 +148,6 @@ class Schedules:
 
     def _set(self, name: str, fields: dict[str, Any], timeout: Seconds = 30.0) -> ScheduleInfo:
         info = schedule_info(self._calls.set(name, fields, timeout))
-        if info.state == "finished" and info.remark:  # A schedule that has fired has no remark.
-            _log.warning(
-                "schedule.never_due",
-                "schedule %s will never fire, because its times have passed; check its times and "
-                "its time zone, which is %s",
-                name,
-                info.tz,
-            )
         _warn_of_long_window(info)
         return info
 
@@ -207,7 +206,7 @@ class Schedules:
         topic = f"schedule.{name}"
         fields = schedule_fields(whens, (topic, params), None, options)
         fields["handler"] = handler_identity(function)
-        # Before there is a consumer, which would begin with jobs that wait.
+        fields["program"] = program_names(function)
         self._calls.check(name, fields)
         code = _redefinitions.definition(function)
         with self._lock:
@@ -218,14 +217,16 @@ class Schedules:
                 )
             self._taken.add(name)
             self._definitions[name] = code
-        consumer = None
+        slots = 1 if parallel is None else parallel
         try:
-            consumer = node.consume(topic, function, 1 if parallel is None else parallel)
+            # The real consumer comes last, because it would begin with another program's jobs. So
+            # a consumer of an unused topic checks the function before the schedule is stored.
+            with suppress(Forbidden):
+                node.consume(f"schedule.{os.urandom(8).hex()}", function, slots).stop()
             self._set(name, fields, timeout)
+            consumer = node.consume(topic, function, slots)
         except BaseException:
             self._taken.discard(name)
-            if consumer is not None:
-                consumer.stop()
             raise
         if before := self._consumers.get(name):
             before.stop()

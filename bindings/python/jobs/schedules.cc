@@ -37,6 +37,7 @@ void set_field(ScheduleSpec& spec, const std::string& name, py::handle value) {
   if (name == "suspended") spec.suspended = to_bool(value, name);
   if (name == "failover") spec.failover = to_bool(value, name);
   if (name == "keep") spec.keep = to_bool(value, name);
+  if (name == "program") spec.program = one_or_many(value, what);
   if (name == "handler") spec.handler = to_text(value, what);
 }
 

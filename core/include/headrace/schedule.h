@@ -72,10 +72,12 @@ struct ScheduleSpec {
   bool failover = true;  // Another node with a store fires while the home node is offline.
   // The schedule does not become orphaned when this program no longer defines it.
   bool keep = false;
-  // Identifies the code that handles the jobs in this program, for example a function name. If two
-  // running programs set this for the same schedule, and their handlers or paths differ, both log a
-  // warning. The value is not stored.
+  // Identifies the code that handles the jobs in this program, for example a function name.
+  // Another program cannot set a schedule that has a handler. Only a hash is stored.
   std::string handler{};
+  // Up to four names of this program. Programs that have a name in common count as versions of one
+  // program. Empty: the name of the program's file, without its directory. Only hashes are stored.
+  std::vector<std::string> program{};
 };
 
 // The source that defined a schedule.

@@ -30,7 +30,9 @@ class Schedules {
 
   // Creates the schedule, or changes the schedule with this name. After kInvalid nothing has
   // changed. If someone else has removed a schedule that a node's program defined, setting the same
-  // definition again does not restore it. The returned state is then kRemoved.
+  // definition again does not restore it. The returned state is then kRemoved. kInUse: the
+  // name belongs to another program's schedule. A schedule that an earlier run of this program has
+  // set under another name stops firing, as docs/reference/schedules.md describes.
   Result<ScheduleInfo> set(std::string name, ScheduleSpec spec, Millis timeout = Millis{30000});
 
   // Removes the schedules that earlier runs of this node's program defined, and that no running
@@ -57,7 +59,8 @@ class Schedules {
   // Fires the schedule now, even if it is suspended. The overlap rule applies. The scheduled times
   // do not change.
   Result<ScheduleRun> run(std::string name, Millis timeout = Millis{30000});
-  // Removes the schedule. The jobs that it has already added are not affected.
+  // Removes the schedule. The jobs that it has already added are not affected. kInUse: a running
+  // worker defines the schedule for a task, so use suspend().
   Result<void> remove(std::string name, Millis timeout = Millis{30000});
 
   Result<std::vector<ScheduleInfo>> list(Millis timeout = Millis{5000}) const;  // Sorted by name.

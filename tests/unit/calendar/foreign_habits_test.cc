@@ -20,7 +20,7 @@ TEST_CASE("A periodic line does not pause in the hour that occurs twice") {
   check("*/30 30 2 * * *", "2027-10-31T00:30 2027-10-31T00:30:30 2027-11-01T01:30");
 }
 
-TEST_CASE("Weekday numbers beside a question mark are warned of") {
+TEST_CASE("Weekday numbers beside a question mark are noticed") {
   for (const auto* when : {"0 0 9 ? * 2-6", "0 9 ? * mon,7", "0 0 9 ? * 6L", "0 0 9 ? * 6#3"})
     CHECK_THAT(calendar_of(when).warning(), Contains(when) && Contains("Quartz"));
   for (const auto* when : {"0 0 9 * * 2-6", "0 0 9 ? * mon-fri", "0 0 9 ? * fri#3", "0 0 9 ? * */2",

@@ -130,5 +130,42 @@ TEST_CASE("Without catch-up, a stand-in's job does wait for a consumer that is b
   CHECK(other.started.size() == 2);
 }
 
+TEST_CASE("A returning home catches up only the times that an offline store has not fired") {
+  const bool other_fires = GENERATE(false, true);
+  const auto rule = GENERATE(CatchUp::kOne, CatchUp::kAll);
+  CAPTURE(other_fires, rule);
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  REQUIRE(w.set({.when = {"every 60s"}, .catch_up = rule, .overlap = Overlap::kAllow}));
+  w.advance(3s);
+  const auto jobs_at = [&](TestPeer& one) {
+    const auto number = w.next_call();
+    one.peer->ask(w.now, number, call::FindJobs{{JobState::kQueued, "", 1000}}, kNever);
+    w.settle();
+    return std::get<FoundJobs>(one.answers.at(number).value()).jobs.size();
+  };
+  w.home.cut = true;
+  w.home.peer->set_room(false);  // so that it fires nothing, like a node that is down
+  other.peer->set_room(other_fires);
+  w.advance(130s);
+  other.cut = true;
+  other.peer->set_room(false);
+  w.home.cut = false;
+  REQUIRE(w.restart(w.home));
+  w.advance(25s);
+  CHECK(jobs_at(w.home) == 0);
+  CHECK_THAT(w.show(w.home).remark, Catch::Contains("host forget"));
+  w.advance(35s);
+  CHECK(jobs_at(w.home) == 1);  // The third time fires as usual.
+  REQUIRE(w.restart(w.home));
+  other.cut = false;
+  w.meet();
+  w.advance(20s);
+  CHECK(jobs_at(other) == (other_fires ? 2 : 0));
+  CHECK(jobs_at(w.home) == (other_fires ? 1 : rule == CatchUp::kAll ? 3 : 2));
+  CHECK(w.show(w.home).remark.empty());
+}
+
 }  // namespace
 }  // namespace headrace

@@ -46,7 +46,7 @@ void ScheduleLedger::started(MachineNumber at) {
   site.started = machines_[at]->now().mono;
   site.through.clear();
   for (const auto& [name, mark] : marks_at(at))
-    site.through[name].emplace_back(site.started, mark.through);
+    site.through[name].emplace_back(site.started, Progress{mark.through, mark.gaps});
 }
 
 void ScheduleLedger::looks_at_clock(MachineNumber at) {
@@ -65,7 +65,8 @@ void ScheduleLedger::submitted(MachineNumber at, const WriteBatch& batch) {
   looks_at_clock(at);
   const auto put = [&](BytesView key, BytesView value) {
     if (const auto mark = mark_in(key, value))
-      sites_[at].through[mark->name].emplace_back(machines_[at]->now().mono, mark->through);
+      sites_[at].through[mark->name].emplace_back(machines_[at]->now().mono,
+                                                  Progress{mark->through, mark->gaps});
     if (!keys::in_space(key, keys::Space::kJobId)) return;
     if (const auto time = times_.find(JobId::from_raw(key.substr(1))); time != times_.end())
       made(at, time->second);
@@ -79,11 +80,21 @@ bool ScheduleLedger::was_known_elsewhere(MachineNumber at, const Time& time) con
     const auto marks = sites_[other].through.find(time.plan->name);
     if (other == at || !machines_[other]->up() || marks == sites_[other].through.end()) continue;
     if (std::ranges::any_of(marks->second, [&](const auto& one) {
-          return one.first < before && one.second >= time.due;
+          return one.first < before && one.second.through >= time.due &&
+                 !one.second.gaps.contains(time.due);
         }))
       return true;
   }
   return false;
+}
+
+// Whether the time has waited for a store that might have fired it.
+bool ScheduleLedger::was_put_off(MachineNumber at, const Time& time) const {
+  const auto marks = sites_[at].through.find(time.plan->name);
+  return marks != sites_[at].through.end() &&
+         std::ranges::any_of(marks->second, [&](const auto& one) {
+           return one.second.gaps.contains(time.due) || one.second.through > time.due;
+         });
 }
 
 // Membership needs some time to heal after a partition or a pause.
@@ -115,7 +126,8 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
   if (time.due <= time.plan->asked) broken(Check::kFiresInTime, ", and was declared later");
   const auto most =
       kInTime + kLookedUp + (rules.catch_up == CatchUp::kOne ? time.plan->every : Millis{});
-  if (rules.catch_up != CatchUp::kAll && late > most)
+  const bool put_off = rules.failover && rules.catch_up == CatchUp::kOne && was_put_off(at, time);
+  if (rules.catch_up != CatchUp::kAll && late > most && !put_off)
     broken(Check::kFiresInTime, " later than it may be caught up");
   time.made[at] = {now.mono, sites_[at].highest};
   ++seen_[at != time.plan->home ? "stood in" : late > kInTime ? "caught up" : "fired in time"];
@@ -169,6 +181,8 @@ void ScheduleLedger::finish(const SchedulePlan& plan, WallTime until) {
   if (std::max(mark.through, plan.answered) < until - plan.every - rules.jitter)
     ledger_.broken(Check::kFiresAll,
                    plan.name + " stands still at " + format_rfc3339(mark.through));
+  if (!mark.gaps.empty())
+    ledger_.broken(Check::kFiresAll, plan.name + " still puts off times, though all have met");
   const bool skips = rules.overlap == Overlap::kSkip;
   std::uint64_t times = 0, unsure = 0, fired = 0;
   const Time* missing = nullptr;

@@ -48,17 +48,22 @@ class ScheduleLedger final {
     WallTime due{};
     std::map<MachineNumber, Made> made{};  // The last firing. Its commit may have been lost.
   };
+  struct Progress {
+    WallTime through{};
+    schedule::Gaps gaps{};
+  };
   struct Site {
     MonoTime started{};
     WallTime highest{};
     // How each schedule's mark has advanced since the machine started.
-    std::map<std::string, std::vector<std::pair<MonoTime, WallTime>>> through{};
+    std::map<std::string, std::vector<std::pair<MonoTime, Progress>>> through{};
   };
 
   static std::string named(const Time& time);
   bool excuses_duplicate(const Time& time);
   void made(MachineNumber at, Time& time);
   bool was_known_elsewhere(MachineNumber at, const Time& time) const;
+  bool was_put_off(MachineNumber at, const Time& time) const;
   std::vector<JobState> jobs_for(const Time& time) const;
   void finish(const SchedulePlan& plan, WallTime until);
   void check_gap(const Time& missing, const Time& next);

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from .. import _log
-from .._headrace import Error, Forbidden, Invalid, Node, NotFound
+from .._headrace import Error, Forbidden, InUse, Invalid, Node, NotFound
 from .._schedule_spec import launched_file, schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
@@ -53,7 +53,10 @@ def definition(
     # name and not by its code, so that an edit of the function causes no warning.
     handler = f"{signature.function.__module__}.{getattr(signature.function, '__qualname__', '')}"
     handler += launched_file(signature.function)
-    return schedule_fields(when, topic, None, options) | {"handler": handler}
+    return schedule_fields(when, topic, None, options) | {
+        "handler": handler,
+        "program": _tag(app_name),
+    }
 
 
 def declare(app_name: str, schedules: Definitions, node: Node) -> None:
@@ -80,15 +83,12 @@ def define_missing(schedules: Definitions, node: Node) -> None:
 
 def _define(node: Node, topic: str, fields: dict[str, Any]) -> None:
     try:
-        info = node.schedules._set(topic, fields)
+        node.schedules._set(topic, fields)
     except Invalid as error:
         raise Invalid(f"the schedule of the task {topic} is invalid: {error}") from None
     except Forbidden as error:
         message = "the schedule of the task %s does not follow the app's code: %s"
         _log.warning("task.schedule_refused", message, topic, error)
-        return
-    if info.state == "removed":  # A rollback of the code has brought the schedule back.
-        node.schedules[topic].resume()
 
 
 def _tag(app_name: str) -> str:
@@ -108,8 +108,11 @@ def _remove_outdated(app_name: str, schedules: Definitions, node: Node, is_start
         if not info.orphan and not (is_start and info.declarer.node == node.id):
             remain = True
             continue
-        with suppress(NotFound):  # Another worker was faster.
-            _remove(app_name, node, info.name)
+        try:
+            with suppress(NotFound):  # Another worker was faster.
+                _remove(app_name, node, info.name)
+        except InUse:
+            remain = True
     return remain
 
 
@@ -129,12 +132,17 @@ def _remove(app_name: str, node: Node, name: str) -> None:
 
 
 def _restore(schedules: Definitions, node: Node) -> None:
-    """Resumes the schedules that a worker with other code removed while this node was cut off."""
+    """Resumes the schedules that a worker with other code has removed, as before a rollback.
+
+    A schedule that a person has removed stays removed.
+    """
     marks = dict(node.settings.items(_OUTDATED, READY_WITHIN)) if schedules else {}
     for topic in schedules:
         if (mark := setting_name(_OUTDATED, topic)) not in marks:
             continue
         if topic not in node.schedules:
             _define(node, topic, schedules[topic])
+            with suppress(NotFound, Forbidden):  # _define() has warned of this.
+                node.schedules[topic].resume()
         with suppress(NotFound):  # Another worker was faster.
             node.settings.remove(mark)
