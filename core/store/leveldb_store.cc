@@ -4,17 +4,18 @@
 #include <leveldb/db.h>
 #include <leveldb/options.h>
 #include <leveldb/write_batch.h>
-#include <sys/stat.h>
 
-#include <cerrno>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 #include "core/store/compaction_env.h"
 #include "core/store/env.h"
 #include "core/store/file_check.h"
+#include "core/store/file_watch.h"
 #include "core/store/foreign_file.h"
 #include "core/store/leveldb_snapshot.h"
 #include "core/store/leveldb_status.h"
@@ -44,6 +45,12 @@ bool stage(const WriteBatch& batch, leveldb::WriteBatch& staging) {
   return erases;
 }
 
+// For example "db/000003.log and 2 other files".
+std::string name_files(const std::vector<std::string>& paths, const std::filesystem::path& directory) {
+  const auto first = std::filesystem::path(paths.front()).lexically_relative(directory).string();
+  return paths.size() == 1 ? first : first + " and " + count_of(paths.size() - 1, "other file");
+}
+
 tl::unexpected<Error> cannot_open(const std::filesystem::path& directory, const std::string& why,
                                   Reason reason = Reason::kNone) {
   return fail(Code::kStore, reason, "the store in " + directory.string() + " cannot be opened: " + why);
@@ -59,8 +66,9 @@ LevelDbStore::LevelDbStore(std::filesystem::path directory, LevelDbOptions optio
       hold_(std::move(hold)),
       space_(directory_, options_.reserve, options_.ballast, options_.space, options_.note),
       own_env_(options_.env == nullptr ? std::make_unique<PreadEnv>() : nullptr),
+      files_(std::make_unique<FileWatch>(options_.env == nullptr ? own_env_.get() : options_.env, database_)),
       compactions_(std::make_unique<CompactionEnv>(
-          options_.env == nullptr ? own_env_.get() : options_.env,
+          files_.get(),
           [this] { static_cast<void>(space_.look()); })),  // which gives the ballast up in time
       env_(std::make_unique<LogEnv>(compactions_.get())),
       cache_(leveldb::NewLRUCache(options_.block_cache)),
@@ -69,6 +77,10 @@ LevelDbStore::LevelDbStore(std::filesystem::path directory, LevelDbOptions optio
 LevelDbStore::~LevelDbStore() {
   HEADRACE_CHECK(snapshots_ == 0);
   compactions_->go_on();
+  if (reclaimer_ && alive() && !files_->has_all_files()) static_cast<void>(save_files());
+  reclaimer_.reset();
+  db_.reset();
+  files_->on_closed();
 }
 
 Result<std::unique_ptr<LevelDbStore>> LevelDbStore::open(const std::filesystem::path& directory,
@@ -115,8 +127,7 @@ Result<void> LevelDbStore::open_database() {
   }
   db_.reset(db);
   if (status.ok()) {
-    if (struct stat file {}; ::stat((database_ / "LOCK").c_str(), &file) == 0)
-      lock_file_ = {file.st_dev, file.st_ino};
+    files_->on_opened();
     reclaimer_ = std::make_unique<Reclaimer>(*db_, database_, options_, space_, *compactions_);
     return {};
   }
@@ -166,7 +177,7 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (staging_->ApproximateSize() > kStagingKept) {
     staging_ = std::make_unique<leveldb::WriteBatch>();
   }
-  if (auto there = check_place(); !there) return there;
+  if (auto saved = files_->has_logs() ? Result<void>{} : save_files(); !saved) return saved;
   if (!status.ok()) return die(status);
   ++writes_;
   if (sync) ++syncs_;
@@ -179,24 +190,48 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   return {};
 }
 
-// Writes and syncs still succeed in open files that have been deleted, but no restart would find them.
-Result<void> LevelDbStore::check_place() {
-  struct stat file {};
-  const bool is_gone = ::stat((database_ / "LOCK").c_str(), &file) == 0
-                           ? lock_file_ != std::pair(file.st_dev, file.st_ino)
-                           : errno == ENOENT || errno == ENOTDIR;
-  if (!is_gone || lock_file_.second == 0) return {};
-  const std::lock_guard lock(mutex_);
-  dead_ = Error{Code::kStore, "the store in " + directory_.string() +
-                                  " was deleted, moved or replaced while it was open"};
-  return fail(*dead_);
+// Succeeds if all that has been written is in the directory again, and the store can go on.
+Result<void> LevelDbStore::save_files() {
+  constexpr std::chrono::milliseconds kRestOfDeletion{200};  // The whole directory may be going.
+  const auto stop = [this](const std::string& why) {
+    const std::lock_guard lock(mutex_);
+    dead_ = Error{Code::kStore, "the store in " + directory_.string() + why};
+    return fail(*dead_);
+  };
+  if (files_->is_in_place()) std::this_thread::sleep_for(kRestOfDeletion);
+  if (!files_->is_in_place()) return stop(" was deleted, moved or replaced while it was open");
+  static_cast<void>(space_.look());  // Gives the ballast up if the copies need its space.
+  auto losses = files_->restore();
+  if (!losses.logs.empty()) {
+    compactions_->go_on();
+    if (const auto status = reclaimer_->flush(); !status.ok()) return die(status);
+    files_->forget_logs(losses.logs);
+  }
+  if (!losses.lost.empty()) {
+    return stop(" has lost " + name_files(losses.lost, directory_) +
+                ", which another program deleted while the store was open");
+  }
+  auto& saved = losses.logs;
+  saved.insert(saved.end(), losses.restored.begin(), losses.restored.end());
+  saved.insert(saved.end(), losses.reopen.begin(), losses.reopen.end());
+  if (options_.note && !saved.empty()) {
+    options_.note(LogCode::warning("store.files_restored"),
+                  "another program has deleted or replaced " + name_files(saved, directory_) +
+                      " in " + directory_.string() +
+                      "; the store still had the data and saves it again, but a stopped store "
+                      "would lose the data, so exclude this directory from cleanups and log rotation");
+  }
+  if (losses.reopen.empty()) return {};
+  return stop(" must be reopened to restore " + name_files(losses.reopen, directory_));
 }
 
 bool LevelDbStore::look_at_disk() {
-  if (!check_place()) return false;
+  if (!alive() || (!files_->has_all_files() && !save_files())) return false;
   static_cast<void>(space_.look());
   return true;
 }
+
+void LevelDbStore::protect(std::string_view file) { files_->protect(directory_ / file); }
 
 Result<std::unique_ptr<Snapshot>> LevelDbStore::snapshot() {
   if (auto ok = alive(); !ok) return fail(ok.error());

@@ -7,12 +7,12 @@
 // other damage is
 //   an error that says so; nothing is deleted or rewritten to make a damaged store open. So are
 //   files that do not belong together: see file_check.h.
+// - A file that another program deletes while the store is open is written back if possible, and
+//   otherwise the store fails: see file_watch.h.
 // - Memory: two write buffers, the block cache, and about 20 KB for each open table.
 // Owner, threads, blocking and failure as in store.h; snapshots that outlive the Store are a fault
 // of ours.
 #pragma once
-
-#include <sys/types.h>
 
 #include <atomic>
 #include <chrono>
@@ -42,6 +42,7 @@ class WriteBatch;
 namespace headrace {
 
 class CompactionEnv;
+class FileWatch;
 class LogEnv;
 class Reclaimer;
 
@@ -75,6 +76,7 @@ class LevelDbStore final : public Store {
   bool room() const override { return space_.room(); }
   std::uint64_t spare_bytes() const override { return space_.spare_bytes(); }
   bool look_at_disk();  // Cheaper than stats(). Returns false if the store can no longer write.
+  void protect(std::string_view file);  // A small file of the directory. See FileWatch::protect().
   const DirectoryHold& hold() const { return hold_; }
   void metrics(MetricList& out) const;  // never waits
 
@@ -84,7 +86,7 @@ class LevelDbStore final : public Store {
   Result<void> open_database();
   Result<void> check_format();
   Result<void> alive() const;
-  Result<void> check_place();
+  Result<void> save_files();
   bool is_behind() const;
   tl::unexpected<Error> die(const leveldb::Status& status);
 
@@ -94,14 +96,14 @@ class LevelDbStore final : public Store {
   const DirectoryHold hold_;
   SpaceGuard space_;
   std::unique_ptr<leveldb::Env> own_env_;
-  std::unique_ptr<CompactionEnv> compactions_;  // over that one, or the one of the options
+  std::unique_ptr<FileWatch> files_;            // over that one, or the one of the options
+  std::unique_ptr<CompactionEnv> compactions_;  // over that
   std::unique_ptr<LogEnv> env_;                 // over that
   std::atomic<std::uint64_t> written_{0};       // bytes, since it was opened
   std::atomic<std::uint64_t> writes_{0}, syncs_{0};
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;               // ends before cache and env
   std::unique_ptr<Reclaimer> reclaimer_;          // ends before that
-  std::pair<dev_t, ino_t> lock_file_{};           // LevelDB keeps that file open.
   bool had_room_ = true;                          // after the last write
   std::unique_ptr<leveldb::WriteBatch> staging_;  // of write(), kept for its memory
   std::atomic<std::size_t> snapshots_{0};

@@ -54,7 +54,22 @@ leveldb::Status Reclaimer::write(leveldb::WriteBatch& batch, std::size_t rows, b
   leveldb::WriteOptions how;
   how.sync = sync;
   if (status_.ok()) status_ = db_.Write(how, &batch);
+  if (due_ && is_urgent()) changed_.notify_all();
   return status_;
+}
+
+leveldb::Status Reclaimer::flush() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return !step_from_; });
+  // Each call begins a new buffer, but first waits until the buffer before the last is in a table.
+  for (int i = 0; i < 2 && status_.ok(); ++i) status_ = db_.Write({}, nullptr);
+  return status_;
+}
+
+// Whether writes may fill the disk before the pause ends. Call with the mutex held.
+bool Reclaimer::is_urgent() const {
+  const auto much = std::max<std::uint64_t>(space_.spare_bytes() / 4, options_.write_buffer / 2);
+  return space_.room() && written_ - pause_from_ > much;
 }
 
 void Reclaimer::look_soon() {
@@ -69,9 +84,10 @@ void Reclaimer::run() {
   std::unique_lock lock(mutex_);
   while (status_.ok()) {
     changed_.wait(lock, [this] { return due_ || ending_; });
-    const auto before = written_;
-    if (changed_.wait_for(lock, pause, [this] { return ending_.load(); })) return;
-    const bool busy = written_ - before > options_.write_buffer / 4;
+    pause_from_ = written_;
+    changed_.wait_for(lock, pause, [this] { return ending_ || is_urgent(); });
+    if (ending_) return;
+    const bool busy = written_ - pause_from_ > options_.write_buffer / 4;
     due_ = busy;
     lock.unlock();
     const auto begun = Steady::now();
@@ -106,14 +122,18 @@ std::vector<Reclaimer::Sample> Reclaimer::sample(std::uint64_t most, std::uint64
 
 // Returns samples sorted by key, or none if a compaction is not worthwhile.
 std::vector<Reclaimer::Sample> Reclaimer::look(bool busy) {
-  const bool room = space_.room();
   // During heavy writing, LevelDB's upper levels hold that much that they will drop anyway.
-  const auto least = room ? (busy ? 32 : 2) * options_.write_buffer : options_.write_buffer / 2;
-  auto samples = sample(room ? kSamplesToDecide : kSamplesToCompact, least);
+  const std::uint64_t usual = (busy ? 32 : 2) * options_.write_buffer;
+  // So many erased bytes must go in any case, before they make the store refuse work.
+  const auto pressing = std::max<std::uint64_t>(space_.room() ? space_.spare_bytes() / 4 : 0,
+                                                options_.write_buffer / 2);
+  const bool is_tight = pressing < 8 * options_.write_buffer;
+  const auto least = std::min(usual, pressing);
+  auto samples = sample(is_tight ? kSamplesToCompact : kSamplesToDecide, least);
   std::uint64_t gone = 0, live = 0;
   for (const auto& one : samples) (one.gone ? gone : live) += one.bytes;
-  if (gone < least || (room && gone < (busy ? 2 * live : live / 2))) return {};
-  if (room) samples = sample(kSamplesToCompact, least);
+  if (gone < pressing && (gone < usual || gone < (busy ? 2 * live : live / 2))) return {};
+  if (!is_tight) samples = sample(kSamplesToCompact, least);
   std::ranges::sort(samples, {}, &Sample::key);
   return samples;
 }

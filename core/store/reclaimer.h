@@ -35,6 +35,8 @@ class Reclaimer final {
 
   // Call from one thread. The first failure of a write or a step is returned from then on.
   leveldb::Status write(leveldb::WriteBatch& batch, std::size_t rows, bool sync);
+  // Call from the same thread. Begins a new log, and returns when all earlier rows are in tables.
+  leveldb::Status flush();
   // Call from the same thread when rows were erased or the disk has become full.
   void look_soon();
   bool is_compacting() const { return is_compacting_; }  // For any thread.
@@ -50,6 +52,7 @@ class Reclaimer final {
   void run();
   std::vector<Sample> sample(std::uint64_t most, std::uint64_t least_bytes);
   std::vector<Sample> look(bool busy);
+  bool is_urgent() const;
   bool is_gone(const Bytes& key) const;
   bool may_compact();
   void compact(const std::vector<Sample>& samples);
@@ -68,6 +71,7 @@ class Reclaimer final {
   leveldb::Status status_;
   bool due_ = true;
   std::uint64_t written_ = 0;               // The bytes that went into write buffers.
+  std::uint64_t pause_from_ = 0;            // written_ when the last pause began.
   std::optional<std::uint64_t> step_from_;  // written_ when the current step began.
   std::thread thread_;
 };
