@@ -84,8 +84,10 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   options.beacon = beacon;
   options.unix_sockets = unix_sockets;
   options.keep_results = to_millis(keep_results, "keep_results");
-  options.keep_results_count = static_cast<std::uint64_t>(
-      to_int(keep_results_count, "keep_results_count", 0, std::numeric_limits<int>::max()));
+  if (!keep_results_count.is_none()) {
+    options.keep_results_count = static_cast<std::uint64_t>(
+        to_int(keep_results_count, "keep_results_count", 0, std::numeric_limits<int>::max()));
+  }
   if (!parallel.is_none()) options.parallel = static_cast<unsigned>(to_int(parallel, "parallel", 1, INT32_MAX));
   options.note = log_note;
   auto node = OpenNode::open(std::move(options));
@@ -282,7 +284,7 @@ void bind_life(NodeClass& node) {
            py::arg("join") = py::tuple(), py::arg("owner") = py::none(),
            py::arg("cluster") = "default", py::arg("tags") = py::none(),
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
-           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
+           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = py::none(), py::arg("parallel") = py::none(),
            py::arg("moved") = false, py::arg("force").noconvert() = false,
            py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),

@@ -24,10 +24,13 @@ struct NodeReport {
     Bytes directory{};        // The data directory.
     std::uint64_t store = 0;  // The size of the node's store and replica in that directory.
     std::uint64_t inodes = 0, free_inodes = 0;  // Both are 0 unless few inodes are free.
+    std::uint64_t dead_letters =
+        0;  // What the GIVEN_UP and ERROR jobs take that await an operator.
 
     void fields(auto& f) {
       f.number(total).number(free).number(needed).flag(full);
       f.bin(directory, limits::kFrameBytes).number(store).number(inodes).number(free_inodes);
+      f.number(dead_letters);
     }
   };
   struct Consumer {

@@ -1,10 +1,12 @@
 #include "core/job_store/history.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "core/base/check.h"
 #include "core/base/invariant.h"
 #include "core/base/words.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::job {
 
@@ -13,7 +15,7 @@ bool RetentionCutoff::shows(const Standing& job) const {
   if (job.purged || job.extended->removed) return false;
   if (spared && spared->contains(job.number)) return true;
   const auto at = gone.find(job.extended->ended_in);
-  return at == gone.end() || Ending{job.stamp, job.number} > at->second[kept_as(job.state)];
+  return at == gone.end() || Ending{job.stamp, job.number} > at->second[kept_as(job)];
 }
 
 void History::set_limits(const std::string& name, Shelves& shelves) const {
@@ -24,6 +26,8 @@ void History::set_limits(const std::string& name, Shelves& shelves) const {
   shelves[kSucceeded].most = queue.keep_count.value_or(usual_.succeeded_count);
   shelves[kFailed].age = std::min(queue.keep_failed.value_or(usual_.other_age), kLongestDuration);
   shelves[kFailed].most = queue.keep_failed_count.value_or(kNoLimit);
+  shelves[kDeadLetter].age = queue.keep_failed ? shelves[kFailed].age : kLongestDuration;
+  shelves[kDeadLetter].most = shelves[kFailed].most;
 }
 
 void History::follow(QueueTablePtr queues) {
@@ -32,17 +36,30 @@ void History::follow(QueueTablePtr queues) {
   next_trim_ = StoreTime::min();
 }
 
+void History::set_spare_bytes(std::uint64_t bytes) {
+  spare_bytes_ = bytes;
+  if (exceeded_share()) next_trim_ = StoreTime::min();
+}
+
 void History::add(const Standing& job) {
   const auto [at, is_new] = shelves_.try_emplace(job.extended->ended_in);
   if (is_new) {
     set_limits(at->first, at->second);
-    horizon_.gone[at->first].fill(RetentionCutoff::kNothing);
+    auto& gone = horizon_.gone[at->first];
+    gone.fill(RetentionCutoff::kNothing);
+    for (std::size_t kind = 0; kind < kKeptClasses; ++kind)
+      at->second[kind].last_gone = &gone[kind];
   }
-  Shelf& shelf = at->second[kept_as(job.state)];
-  shelf.entries.push_back({job.stamp, job.number & (UINT64_MAX >> 2), false, job.unhandled()});
+  const Kept kind = kept_as(job);
+  Shelf& shelf = at->second[kind];
+  shelf.entries.push_back({job.stamp, job.number, job.stored_bytes(), false, job.unhandled()});
   shelf.unhandled += job.unhandled() ? 1U : 0U;
-  next_trim_ =
-      ++shelf.kept > shelf.most ? StoreTime::min() : std::min(next_trim_, job.stamp + shelf.age);
+  ++shelf.kept;
+  ++totals_[kind].jobs;
+  totals_[kind].bytes += shelf.entries.back().bytes;
+  next_trim_ = exceeds_count(at->second, kind) || exceeded_share()
+                   ? StoreTime::min()
+                   : std::min(next_trim_, job.stamp + shelf.age);
 }
 
 void History::sort() {
@@ -59,8 +76,7 @@ void History::sort() {
 
 StoreTime History::earliest_stamp(const Standing& job) const {
   const auto at = horizon_.gone.find(job.extended->ended_in);
-  return at == horizon_.gone.end() ? StoreTime::min()
-                                   : at->second[kept_as(job.state)].first + Micros{1};
+  return at == horizon_.gone.end() ? StoreTime::min() : at->second[kept_as(job)].first + Micros{1};
 }
 
 History::Entry& History::handle(Shelf& shelf, const Standing& job) {
@@ -81,67 +97,159 @@ std::set<std::uint64_t>& History::edit_spared() {
   return *unshared_;
 }
 
-void History::remove(const Standing& job) {
+void History::take_out(const Standing& job) {
   if (release(job.number)) return;
-  Shelf& shelf = shelves_.at(job.extended->ended_in)[kept_as(job.state)];
-  handle(shelf, job).removed = true;
+  Shelf& shelf = shelves_.at(job.extended->ended_in)[kept_as(job)];
+  Entry& entry = handle(shelf, job);
+  entry.removed = true;
   --shelf.kept;
+  --totals_[kept_as(job)].jobs;
+  totals_[kept_as(job)].bytes -= entry.bytes;
   next_trim_ = StoreTime::min();
 }
 
-void History::retried(const Standing& job) {
-  if (horizon_.shows(job) && !is_spared(job.number))
-    handle(shelves_.at(job.extended->ended_in)[kept_as(job.state)], job);
+void History::remove(const Standing& job) {
+  take_out(job);
+  deleted_[static_cast<std::size_t>(Deletion::kRemoval)].add(job.number);
+}
+
+void History::retried(Standing& job, const JobId& copy, StoreTime stamp) {
+  const bool is_retained = horizon_.shows(job), changes_class = job.is_dead_letter();
+  if (is_retained && changes_class) {
+    take_out(job);
+  } else if (is_retained && !is_spared(job.number)) {
+    handle(shelves_.at(job.extended->ended_in)[kept_as(job)], job);
+  }
+  job.extended.edit().retried_as = copy;
+  if (!changes_class) return;
+  if (is_retained) {
+    job.stamp = stamp;
+    add(job);
+  } else {
+    job.extended.edit().removed = true;  // The horizon of its new class may not hide the job.
+  }
 }
 
 std::uint64_t History::unhandled(const std::string& queue) const {
   const auto at = shelves_.find(queue);
-  return at == shelves_.end() ? 0 : at->second[kFailed].unhandled;
+  if (at == shelves_.end()) return 0;
+  return at->second[kFailed].unhandled + at->second[kDeadLetter].unhandled;
 }
 
 std::uint64_t History::unhandled() const {
   std::uint64_t count = 0;
-  for (const auto& [name, shelves] : shelves_) count += shelves[kFailed].unhandled;
+  for (const auto& [name, shelves] : shelves_)
+    count += shelves[kFailed].unhandled + shelves[kDeadLetter].unhandled;
   return count;
 }
 
 std::uint64_t History::size() const {
   std::uint64_t count = horizon_.spared ? horizon_.spared->size() : 0;
-  for (const auto& [name, shelves] : shelves_)
-    count += shelves[kSucceeded].kept + shelves[kFailed].kept;
+  for (const Total& total : totals_) count += total.jobs;
   return count;
 }
 
 void History::invariants() const {
-  for (const auto& [name, shelves] : shelves_) {
-    std::uint64_t counted = 0;
-    for (const Entry& entry : shelves[kFailed].entries) counted += entry.unhandled ? 1U : 0U;
-    HEADRACE_INVARIANT(counted == shelves[kFailed].unhandled,
-                       "A queue's count of unhandled jobs agrees with its history.");
-    for (const Shelf& shelf : shelves) {
-      HEADRACE_INVARIANT(std::ranges::is_sorted(shelf.entries, {}, &Entry::ending),
+  for (const Kept kind : {kSucceeded, kFailed, kDeadLetter}) {
+    Total total;
+    for (const auto& [name, shelves] : shelves_) {
+      std::uint64_t unhandled = 0;
+      for (const Entry& entry : shelves[kind].entries) {
+        unhandled += entry.unhandled ? 1U : 0U;
+        if (!entry.removed) total = {total.jobs + 1, total.bytes + entry.bytes};
+      }
+      HEADRACE_INVARIANT(unhandled == shelves[kind].unhandled,
+                         "A queue's count of unhandled jobs agrees with its history.");
+      HEADRACE_INVARIANT(std::ranges::is_sorted(shelves[kind].entries, {}, &Entry::ending),
                          "Retained jobs are in the order of their ends.");
+    }
+    HEADRACE_INVARIANT(total.jobs == totals_[kind].jobs && total.bytes == totals_[kind].bytes,
+                       "The totals of the history agree with its jobs.");
+  }
+}
+
+const History::Entry* History::Shelf::oldest() {
+  while (!entries.empty() && entries.front().removed) entries.pop_front();
+  return entries.empty() ? nullptr : &entries.front();
+}
+
+bool History::exceeds_count(const Shelves& shelves, Kept kind) {
+  const auto kept =
+      kind == kSucceeded ? shelves[kind].kept : shelves[kFailed].kept + shelves[kDeadLetter].kept;
+  return kept > shelves[kind].most;
+}
+
+std::optional<Deletion> History::exceeded_share() const {
+  const Total& results = totals_[kSucceeded];
+  if (results.jobs <= 1) return {};  // The newest result stays, however large it is.
+  if (results.jobs > usual_.all_succeeded_count) return Deletion::kMemory;
+  const auto free = std::max<std::uint64_t>(spare_bytes_, limits::kResultsOnFullDisk);
+  if (results.bytes > std::min(usual_.all_succeeded_bytes, free)) return Deletion::kDisk;
+  return {};
+}
+
+// Call after Shelf::oldest().
+void History::drop_oldest(Shelf& shelf, Kept kind, Deletion why, const Gone& gone) {
+  const Entry first = shelf.entries.front();
+  shelf.entries.pop_front();
+  --shelf.kept;
+  shelf.unhandled -= first.unhandled ? 1U : 0U;
+  --totals_[kind].jobs;
+  totals_[kind].bytes -= first.bytes;
+  *shelf.last_gone = first.ending();
+  deleted_[static_cast<std::size_t>(why)].add(first.job);
+  gone(first.job, kind);
+}
+
+void History::trim_queue(Shelves& shelves, StoreTime now, const Gone& gone) {
+  for (const Kept kind : {kSucceeded, kFailed, kDeadLetter}) {
+    Shelf& shelf = shelves[kind];
+    while (shelf.oldest() != nullptr && shelf.entries.front().stamp + shelf.age <= now)
+      drop_oldest(shelf, kind, Deletion::kAge, gone);
+  }
+  while (shelves[kSucceeded].oldest() != nullptr && exceeds_count(shelves, kSucceeded))
+    drop_oldest(shelves[kSucceeded], kSucceeded, Deletion::kCount, gone);
+  while (exceeds_count(shelves, kFailed)) {
+    const Entry *failed = shelves[kFailed].oldest(), *dead = shelves[kDeadLetter].oldest();
+    const bool is_dead =
+        failed == nullptr || (dead != nullptr && dead->ending() < failed->ending());
+    const Kept kind = is_dead ? kDeadLetter : kFailed;
+    drop_oldest(shelves[kind], kind, Deletion::kCount, gone);
+  }
+}
+
+// Drops the oldest succeeded jobs, whatever their queue.
+void History::trim_to_shares(const Gone& gone) {
+  if (!exceeded_share()) return;
+  std::vector<Shelf*> heap;
+  for (auto& [name, shelves] : shelves_) {
+    if (shelves[kSucceeded].oldest() != nullptr) heap.push_back(&shelves[kSucceeded]);
+  }
+  const auto is_later = [](const Shelf* a, const Shelf* b) {
+    return a->entries.front().ending() > b->entries.front().ending();
+  };
+  std::ranges::make_heap(heap, is_later);
+  while (const auto why = exceeded_share()) {
+    std::ranges::pop_heap(heap, is_later);
+    drop_oldest(*heap.back(), kSucceeded, *why, gone);
+    if (heap.back()->oldest() == nullptr) {
+      heap.pop_back();
+    } else {
+      std::ranges::push_heap(heap, is_later);
     }
   }
 }
 
-void History::trim(StoreTime now, const std::function<void(std::uint64_t, Kept)>& gone) {
+void History::trim(StoreTime now, const Gone& gone) {
   horizon_.ids_gone = now - kIdKept;
   if (now < next_trim_) return;
+  for (auto& [name, shelves] : shelves_) trim_queue(shelves, now, gone);
+  trim_to_shares(gone);
   next_trim_ = StoreTime::max();
   for (auto& [name, shelves] : shelves_) {
-    for (const Kept kind : {kSucceeded, kFailed}) {
-      auto& [entries, kept, most, unhandled, age] = shelves[kind];
-      for (auto& last = horizon_.gone[name][kind]; !entries.empty(); entries.pop_front()) {
-        const Entry& first = entries.front();
-        if (first.removed) continue;
-        if (kept <= most && first.stamp + age > now) break;
-        --kept;
-        unhandled -= first.unhandled ? 1U : 0U;
-        last = first.ending();
-        gone(first.job, kind);
-      }
-      if (!entries.empty()) next_trim_ = std::min(next_trim_, entries.front().stamp + age);
+    for (Shelf& shelf : shelves) {
+      if (const Entry* first = shelf.oldest())
+        next_trim_ = std::min(next_trim_, first->stamp + shelf.age);
     }
   }
 }

@@ -128,6 +128,7 @@ void Journal::add(Turn& turn, Job& job) {
     contents_.add(turn, job);
     if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   }
+  if (is_terminal(job.state)) job.measure();
   put_outcome(turn, job);
   put_standing(turn, job);
   if (job.in_workflow()) segments_.workflows().add(job);
@@ -164,6 +165,7 @@ void Journal::end(Turn& turn, Job& job) {
   if (job.state == JobState::kSucceeded && job.payload_apart()) {
     erase_pieces(closing_, keys::payload(job.number), job.payload_bytes);
   }
+  job.measure();
   put_outcome(turn, job);
   segments_.ended(job);
   change(turn, job);

@@ -14,6 +14,7 @@ namespace headrace::job {
 namespace {
 
 constexpr BytesView kNoExtras = "\xa0";
+constexpr std::size_t kSmallJobBytes = 256;  // Covers the standing, the ID and short parameters.
 
 // Flags for the optional parts of a standing. A job that only waits needs just three numbers.
 enum Has : unsigned {
@@ -29,6 +30,7 @@ enum Has : unsigned {
   kWait = 512,
   kLinked = 1024,
   kFingerprint = 2048,
+  kOtherBytes = 4096,
 };
 
 // Such a standing needs no more of its ExtendedState, and a busy store has very many of them.
@@ -47,7 +49,8 @@ unsigned parts_of(const Standing& job) {
          bit(job.erred, kErrors) | bit(job.purged, kIdOnly) |
          bit(static_cast<bool>(job.extended),
              has_only_fingerprint(job) ? kFingerprint : kExtended) |
-         bit(static_cast<bool>(job.wait), kWait) | bit(job.linked, kLinked);
+         bit(static_cast<bool>(job.wait), kWait) | bit(job.linked, kLinked) |
+         bit(job.other_bytes != 0, kOtherBytes);
 }
 
 }  // namespace
@@ -62,6 +65,18 @@ std::size_t Job::memory() const {
   return bytes + (extras ? extras->bytes() : 0) + (notes ? notes->bytes() : 0);
 }
 
+std::uint32_t Standing::stored_bytes() const {
+  const bool has_payload = state != JobState::kSucceeded || !payload_apart();
+  return static_cast<std::uint32_t>(kSmallJobBytes + other_bytes + result_bytes +
+                                    (has_payload ? payload_bytes : 0));
+}
+
+void Job::measure() {
+  const auto bytes = memory() - sizeof(Job) - payload.size() - result.size() +
+                     (params_dropped ? dropped_params_bytes : 0);
+  other_bytes = bytes > kSmallJobBytes ? static_cast<std::uint32_t>(bytes) : 0;
+}
+
 void Job::drop_bulk() {
   if (!stored()) return;
   Bytes().swap(payload);
@@ -71,6 +86,7 @@ void Job::drop_bulk() {
 void Job::drop_large_params() {
   if (params.size() > limits::kToldParams) {
     dropped_hook_mark = has_failure_hook_mark();
+    dropped_params_bytes = static_cast<std::uint32_t>(params.size());
     params_dropped = true;
   }
   if (params_dropped) Bytes().swap(params);
@@ -114,6 +130,7 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
   if ((has & kFingerprint) != 0) out.u64(job.extended->travel.fingerprint);
   // Put only reads the fields, and a copy would cost more than the encoding.
   if ((has & kExtended) != 0) call::Put::whole(bytes, const_cast<ExtendedState&>(*job.extended));
+  if (job.other_bytes != 0) out.u64(job.other_bytes);
 }
 
 Dispatch decode_dispatch(wire::Reader& in) {
@@ -159,6 +176,7 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
   }
   if ((has & kFingerprint) != 0) job.extended.edit().travel.fingerprint = in.u32();
   if ((has & kExtended) != 0) call::Get::whole(in, job.extended.edit());
+  if ((has & kOtherBytes) != 0) job.other_bytes = in.u32();
   return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
 }
 

@@ -179,6 +179,8 @@ struct Standing {
   std::optional<WallTime> finished;
   std::uint64_t payload_bytes = 0;  // Stored in the standing only once the job has finished.
   std::uint64_t result_bytes = 0;
+  // Of a finished job: the size of its parameters, errors and notes, or 0 if that is small.
+  std::uint32_t other_bytes = 0;
   Rare<ExtendedState> extended;
   Rare<PartsWait> wait;  // Only for a parent in a workflow.
 
@@ -190,6 +192,11 @@ struct Standing {
   bool has_failed() const { return is_failure(state) || extended->missed_deadline; }
   // Whether the job has failed permanently, and nobody has retried or removed it.
   bool unhandled() const { return has_failed() && !extended->retried_as && !extended->removed; }
+  // Such a job waits for an operator, so by default it has no retention period.
+  bool is_dead_letter() const {
+    return (state == JobState::kGivenUp || state == JobState::kError) && !extended->retried_as;
+  }
+  std::uint32_t stored_bytes() const;  // About what a finished job takes on disk.
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
   bool pauses() const { return (attempts > 0 || extended->hand_backs > 0) && !waits(); }
   bool waits() const { return wait && wait->waits; }  // For its parts.
@@ -216,6 +223,7 @@ struct Job : Standing {
   bool dropped_hook_mark = false;  // The dropped `params` had kFailureHookMark.
   bool damaged = false;            // The errors or notes could not be read.
   std::uint32_t max_attempts = 0;  // 0 means the limit of the task or the queue.
+  std::uint32_t dropped_params_bytes = 0;
   WallTime added{};
   Bytes params;
   Bytes payload;  // Empty if it has rows of its own and has not been read.
@@ -247,6 +255,7 @@ struct Job : Standing {
     if (errors.size() > limits::kErrorsKept) errors.erase(errors.begin());
   }
   std::size_t memory() const;
+  void measure();    // Sets `other_bytes`.
   void drop_bulk();  // Frees the payload and large params of a stored job.
   void drop_large_params();
   bool has_failure_hook_mark() const;  // Also after the parameters were dropped.

@@ -45,30 +45,35 @@ void SegmentIndex::ended(const Standing& job) {
   } else if (job.extended->removed) {
     make_stale(number);
   } else {
-    ++segment.kept[kept_as(job.state)];
+    ++segment.kept(kept_as(job));
     history_.add(job);
   }
 }
 
 void SegmentIndex::remove(const Standing& job) {
   history_.remove(job);
-  --make_stale(segment_of(job.number)).kept[kept_as(job.state)];
+  --make_stale(segment_of(job.number)).kept(kept_as(job));
+}
+
+void SegmentIndex::retried(Standing& job, const JobId& copy, StoreTime now) {
+  last_stamp_ = next_stamp(now);
+  history_.retried(job, copy, last_stamp_);
 }
 
 const RetentionCutoff& SegmentIndex::horizon(StoreTime now) {
   // Millions of jobs can expire at once, and most are in the same segment as the previous job.
   std::pair<std::uint64_t, Summary*> last{UINT64_MAX, nullptr};
   history_.trim(now, [this, &last](std::uint64_t job, Kept kind) {
-    if (kind == kFailed && expired_ && !expired_(job)) return history_.spare(job);
+    if (kind != kSucceeded && expired_ && !expired_(job)) return history_.spare(job);
     if (last.first != segment_of(job)) last = {segment_of(job), &make_stale(segment_of(job))};
-    --last.second->kept[kind];
+    --last.second->kept(kind);
   });
   return history_.horizon();
 }
 
 bool SegmentIndex::release(std::uint64_t job) {
   if (!history_.release(job)) return false;
-  --make_stale(segment_of(job)).kept[kFailed];
+  --make_stale(segment_of(job)).unsuccessful;
   return true;
 }
 
@@ -101,8 +106,9 @@ std::vector<std::uint64_t> SegmentIndex::after(std::optional<std::uint64_t> last
 }
 
 bool SegmentIndex::Summary::may_match(const Filter& filter) const {
-  const auto keeps = [&](Kept kind) { return kept[kind] > 0 && filter.takes_ended(kind); };
-  return (unfinished > 0 && filter.takes_waiting()) || keeps(kSucceeded) || keeps(kFailed);
+  return (unfinished > 0 && filter.takes_waiting()) ||
+         (succeeded > 0 && filter.takes_ended(kSucceeded)) ||
+         (unsuccessful > 0 && filter.takes_ended(kFailed));
 }
 
 bool SegmentIndex::may_match(std::uint64_t segment, const Filter& filter) const {
@@ -171,7 +177,7 @@ void SegmentIndex::folded(Turn& turn, std::uint64_t number, const Result<Compact
   set_oldest_id(number, result->oldest_id);
   if (segment.rows == 0 || (segment.rows < kFoldRows && !segment.stale)) to_fold_.erase(number);
   if (segment.rows > 0) return;
-  HEADRACE_CHECK(segment.unfinished + segment.kept[kSucceeded] + segment.kept[kFailed] == 0);
+  HEADRACE_CHECK(segment.unfinished + segment.succeeded + segment.unsuccessful == 0);
   segments_.erase(number);
   workflows_.remove(number);
   tags_.on_segment_erased(turn, number);
@@ -191,7 +197,7 @@ void SegmentIndex::invariants() const {
   std::uint64_t kept = 0;
   for (const auto& [number, segment] : segments_) {
     ++blocks[number / kBlockSegments];
-    kept += std::uint64_t{segment.kept[kSucceeded]} + segment.kept[kFailed];
+    kept += std::uint64_t{segment.succeeded} + segment.unsuccessful;
   }
   HEADRACE_INVARIANT(kept == history_.size(), "The segments count the jobs of the history.");
   history_.invariants();

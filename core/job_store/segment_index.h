@@ -42,7 +42,9 @@ class SegmentIndex final {
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
   void remove(const Standing& ended);
-  void retried(const Standing& ended) { history_.retried(ended); }
+  // Marks the job as retried. The caller must write the job's state.
+  void retried(Standing& ended, const JobId& copy, StoreTime now);
+  void set_spare_bytes(std::uint64_t bytes) { history_.set_spare_bytes(bytes); }
   const History& history() const { return history_; }
   // Call for a job from another owner. The job may have been here before.
   void arrived(const JobId& id) {
@@ -79,9 +81,10 @@ class SegmentIndex final {
     StoreTime oldest_id = StoreTime::max();
     std::size_t rows = 0;
     std::uint16_t unfinished = 0;
-    std::array<std::uint16_t, 2> kept{};  // Indexed by Kept.
-    bool stale = false;                   // Has jobs to erase that no fold has seen yet.
+    std::uint16_t succeeded = 0, unsuccessful = 0;  // The retained jobs.
+    bool stale = false;                             // Has jobs to erase that no fold has seen yet.
 
+    std::uint16_t& kept(Kept kind) { return kind == kSucceeded ? succeeded : unsuccessful; }
     bool may_match(const Filter& filter) const;
   };
 

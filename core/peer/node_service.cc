@@ -99,6 +99,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
   if (parts.store != nullptr) {
     if (config.disk && call.probe != Probe::kAdd) report.disk = config.disk();
     report.disk.full = !parts.store->room;
+    report.disk.dead_letters = parts.store->owner->segments().history().dead_letter_bytes();
     if (const auto backup = config.last_backup ? config.last_backup() : std::nullopt)
       report.last_backup =
           parts.node.turn.wall - std::clamp(*backup, WallTime{}, parts.node.turn.wall);

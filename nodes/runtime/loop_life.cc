@@ -12,7 +12,9 @@
 #include "core/store/backup_mark.h"
 #include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
+#include "headrace/limits/jobs.h"
 #include "nodes/runtime/loop.h"
+#include "nodes/shared_memory/memory_limit.h"
 #include "nodes/storage/incarnation.h"
 #include "nodes/storage/local_storage.h"
 #include "nodes/storage/place.h"
@@ -31,6 +33,14 @@ unsigned usable_cores() {
   cpu_set_t cores;
   if (::sched_getaffinity(0, sizeof cores, &cores) == 0) return static_cast<unsigned>(CPU_COUNT(&cores));
   return std::max(std::thread::hardware_concurrency(), 1U);
+}
+
+// How many succeeded jobs fit into their share of the memory. A higher count in the options wins.
+std::uint64_t retained_results(const NodeOptions& options) {
+  const auto machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  const auto memory = std::min(machine, cgroup_memory_limit().value_or(UINT64_MAX));
+  const auto share = std::min<std::uint64_t>(memory / limits::kMemoryPerResult, limits::kRetainedResults);
+  return options.keep_results_count == UINT64_MAX ? share : std::max(share, options.keep_results_count);
 }
 
 // The size of a node's store and replica. Measuring visits every file, so a result is kept a while.
@@ -134,6 +144,8 @@ PeerConfig Loop::peer_config(Incarnation incarnation) {
   if (setup.internal.supervisor) config.supervision = setup.internal.supervisor->connected_rules(setup.identity.id);
   if (storage_) {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
+    config.jobs.retention.all_succeeded_count = retained_results(setup.options);
+    if (config.disk_bytes > 0) config.jobs.retention.all_succeeded_bytes = config.disk_bytes / 100 * limits::kResultsDiskPercent;
     config.place = place_of_store(setup.options.data);
     config.disk = [&store = setup.internal.store, data = setup.options.data,
                    size = StoreSize(setup.options.data)]() mutable {

@@ -47,7 +47,7 @@ void try_rows(BytesView bytes) {
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);
   const RetentionCutoff::Ending last{StoreTime::max(), UINT64_MAX};
-  static_cast<void>(fold(reader, 0, {{{"", {last, last}}}, StoreTime::max()}));
+  static_cast<void>(fold(reader, 0, {{{"", {last, last, last}}}, StoreTime::max()}));
   if (const auto folded = fold(reader, 0, {})) {
     HEADRACE_CHECK(store.write(folded->batch, true));
     HEADRACE_CHECK(read_first_segment(store) == before);

@@ -86,9 +86,10 @@ class Node:
         insecure: Listens in plain text on any address, without authentication or encryption.
         lan: Listens on all interfaces. Needs a credential, or `insecure`.
         beacon: Discovers your user's nodes on this machine, or with `lan` the nodes on the network.
-        keep_results: How long succeeded jobs are retained. Other finished jobs stay for a week, or
-            for this long if it is longer.
-        keep_results_count: The most succeeded jobs to retain.
+        keep_results: How long succeeded jobs are retained. GIVEN_UP and ERROR jobs stay until they
+            are retried or removed. Other finished jobs stay for a week, or this long if longer.
+        keep_results_count: The most succeeded jobs that each queue retains. By default, as many as
+            fit into a share of the disk and of the memory.
         parallel: The most job handlers that run at once, over all consumers. By default, no limit.
         moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
             other copy runs.
@@ -134,7 +135,7 @@ class Node:
         lan: bool = False,
         beacon: bool = True,
         keep_results: Seconds = 86400,
-        keep_results_count: int = 250_000,
+        keep_results_count: int | None = None,
         parallel: int | None = None,
         moved: bool = False,
         force: bool = False,

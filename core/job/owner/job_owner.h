@@ -75,7 +75,8 @@ class JobOwner final {
   void hold_dispatches(bool held) { queues_.hold(held); }
   // See FactTable::Conditions::unchecked_below.
   void hold_workflows(Turn& turn, bool held);
-  TagIndex& tag_index() { return storage_.journal().segments().tags(); }
+  SegmentIndex& segments() { return storage_.journal().segments(); }
+  TagIndex& tag_index() { return segments().tags(); }
   std::uint64_t next_number() const { return storage_.next_number(); }
   StoreTime time(const Now& now) const { return storage_.time(now); }
   ViewContext viewpoint(const Now& now) const { return storage_.viewpoint(now); }

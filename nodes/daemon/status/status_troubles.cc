@@ -312,9 +312,23 @@ class TroubleFinder final : Finder {
         std::move(message), std::move(remedies));
   }
 
+  // Nothing deletes these jobs, so the warning comes long before the disk is nearly full.
+  void check_dead_letters(const Member& member, const call::NodeReport::Disk& disk) {
+    constexpr std::uint64_t kLeast = 1 << 20;
+    const auto much = std::max(kLeast, std::min(disk.total / 10, disk.free / 2));
+    if (disk.total == 0 || disk.dead_letters < much) return;
+    add("disk.failed_jobs", kWarning, member.name,
+        "GIVEN_UP and ERROR jobs take about " + format_size(disk.dead_letters) + " at " +
+            member.name + ", whose disk has " + format_size(disk.free) +
+            " free. They stay until they are retried or removed.",
+        {{"To see why they failed", command_at(member, "job list --failed")},
+         {"To delete them", command_at(member, "job remove --failed")}});
+  }
+
   void check_store(const Member& member, const call::NodeReport& report) {
     const auto& name = member.name;
     check_disk(member, report.disk);
+    check_dead_letters(member, report.disk);
     const auto& limit = criteria_.max_backup_age;
     if (limit && (!report.last_backup || *report.last_backup > *limit)) {
       add("backup.old", kWarning, name,

@@ -104,11 +104,12 @@ struct NodeOptions {
   // "off"), or 7420 if that is not set.
   std::uint16_t beacon_port = 0;
   // Retention of finished jobs, for result(), get() and find(). A job that succeeded is kept for
-  // `keep_results`, but only the newest `keep_results_count` such jobs are kept. Other finished
-  // jobs are kept for a week, or for `keep_results` if that is longer. A queue can set its own
-  // retention (docs/reference/queues.md).
+  // `keep_results`, and each queue keeps at most `keep_results_count` such jobs. The oldest also give
+  // way when results exceed their share of the disk or the memory. GIVEN_UP and ERROR jobs stay until
+  // they are retried or removed. Other finished jobs are kept for a week, or for `keep_results` if
+  // that is longer. A queue can set its own retention (docs/reference/queues.md).
   Millis keep_results = std::chrono::hours{24};
-  std::uint64_t keep_results_count = 250'000;
+  std::uint64_t keep_results_count = UINT64_MAX;
 
   // Receives the node's log messages, from before open() returns until the node has closed. It runs
   // on a thread of the node, one message at a time and in order, and never in a forked child. Like

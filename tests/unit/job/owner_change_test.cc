@@ -72,6 +72,7 @@ TEST_CASE("Whatever is done to jobs while they are read, each ends once, and no 
   }
   CHECK(w.owner->counts().unfinished + w.owner->counts().waiting + w.owner->counts().timers == 0);
   CHECK(std::map(w.ends.begin(), w.ends.end()).size() == w.ends.size());
+  w.remove_dead_letters();
   w.skip(std::chrono::days{8});
   w.advance(Millis{1000});
   using keys::Space;

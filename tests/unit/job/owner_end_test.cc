@@ -352,6 +352,51 @@ TEST_CASE("Ended jobs fall out of history, row, payload and id, by the retention
   CHECK_FALSE(w.has(keys::job_id(ids[0])));
 }
 
+TEST_CASE("A dead letter stays until it is retried, and then for the usual time") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2);
+  const auto id = w.add(spec());
+  w.finish(consumer, 0, JobEnd::Kind::kCancel, "x");
+  w.skip(std::chrono::days{400});
+  w.reopen();
+  CHECK(w.state(id) == JobState::kError);
+  CHECK(w.owner->segments().history().dead_letter_bytes() > 0);
+  w.owner->changer().change(w.now, {{}, call::ChangeJobs::How::kRetry, {id.low()}}, {},
+                            [](const auto&...) {});
+  w.settle();
+  CHECK(w.owner->segments().history().dead_letter_bytes() == 0);
+  w.skip(std::chrono::days{6});
+  w.reopen();
+  CHECK(w.info(id).value().retried_as);
+  w.skip(std::chrono::days{2});
+  CHECK_FALSE(w.info(id));
+}
+
+TEST_CASE("The oldest results give way to the shares of the memory and the disk") {
+  constexpr std::size_t kBytes = 100'000;
+  const bool is_memory = GENERATE(true, false), is_in_params = GENERATE(true, false);
+  OwnerWorld w(is_memory ? Retention{.all_succeeded_count = 3}
+                         : Retention{.all_succeeded_bytes = 3 * kBytes + kBytes / 2});
+  auto& consumer = w.consumer(2);
+  std::vector<JobId> ids;
+  for (int i = 0; i < 5; ++i) {
+    auto job = spec();
+    if (is_in_params) job.params = encode(ParamSet{{"text", std::string(kBytes, 'x')}}).value();
+    ids.push_back(w.add(job));
+    w.finish(consumer, 0, JobEnd::Kind::kOk, "", {},
+             encode(Value(std::string(is_in_params ? 1 : kBytes, 'x'))).value());
+    w.advance(Millis{100});
+  }
+  const auto& deleted =
+      w.owner->segments().history().deleted(is_memory ? Deletion::kMemory : Deletion::kDisk);
+  CHECK(deleted.highest == deleted.lowest + 1);
+  CHECK(w.stored() == 3);
+  w.reopen();  // The sizes are stored.
+  w.add(spec());
+  CHECK_FALSE(w.info(ids[1]));
+  CHECK(w.info(ids[2]));
+}
+
 TEST_CASE("Finding looks through what is stored, by state and topic, from either end") {
   OwnerWorld w;
   auto& consumer = w.consumer(2, "a", {1, 0});

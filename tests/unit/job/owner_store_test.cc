@@ -107,7 +107,7 @@ TEST_CASE("The largest add and the largest result keep to the size of a batch") 
 
 TEST_CASE("Whatever happens to jobs between restarts, each has its outcome, and no row stays") {
   Random random(GENERATE(range(1U, 11U)));
-  OwnerWorld w({.succeeded_count = 40, .other_age = 1h},
+  OwnerWorld w({.succeeded_count = 40},
                {.bytes_at_hand = random.below(30'000), .timers = random.below(9)});
   std::map<JobId, NewJob> open;
   std::vector<std::pair<JobId, std::size_t>> succeeded;
@@ -153,7 +153,8 @@ TEST_CASE("Whatever happens to jobs between restarts, each has its outcome, and 
   for (const auto& id : cancelled) REQUIRE(w.info(id).value().error == "no");
   CHECK(w.log().notes.empty());
   w.skip(1h);
-  CHECK(w.stored() == 40);
+  CHECK(w.stored() == 40 + cancelled.size());
+  w.remove_dead_letters();
   w.skip(23h);
   CHECK(rows_of_jobs(w) == 0);
   CHECK(w.owner->next_timer(w.now) == kNever);
@@ -318,6 +319,7 @@ TEST_CASE(
       w.finish(consumer);
     }
     CHECK(w.stored(JobState::kSucceeded) == 240);
+    w.remove_dead_letters();
     w.skip(7 * 24h);
     CHECK(rows_of_jobs(w) == 0);
     for (const char space : std::string("adhjrt")) CHECK(w.rows(Space{space}) == 0);

@@ -229,6 +229,15 @@ void OwnerWorld::advance(Nanos duration) {
   }
 }
 
+void OwnerWorld::remove_dead_letters() {
+  const auto found = find({.limit = 1'000, .states = {JobState::kGivenUp, JobState::kError}});
+  for (const JobInfo& job : found.value()) {
+    owner->changer().change(now, {{}, call::ChangeJobs::How::kErase, {job.number}}, {},
+                            [](const auto&...) {});
+  }
+  settle();
+}
+
 void OwnerWorld::skip(Micros duration) {
   now.at({now.mono + duration, now.wall + duration});
   owner->consumers().held_up(duration);

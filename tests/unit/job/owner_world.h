@@ -81,6 +81,8 @@ class OwnerWorld {
   void advance(Nanos duration);
   void skip(Micros duration);  // in one step
 
+  void remove_dead_letters();  // No retention ends for them.
+
   // The consumer's handler for its i-th held job ends.
   wire::JobDone finish(TestConsumer& consumer, std::size_t i = 0,
                        JobEnd::Kind kind = JobEnd::Kind::kOk, const std::string& error = "",

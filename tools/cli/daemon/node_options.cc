@@ -48,8 +48,11 @@ void declare_node(Options& options) {
           "Skip the check for a duplicate identity. Pass this option only if the data "
           "directory was moved or restored, and no copy of it is running.");
   storage("keep-results", text_value("DURATION")->default_value("86400", "24h"),
-          "Keep finished jobs and their results for this long.");
-  storage("keep-results-count", number_value(250'000), "Keep at most N finished jobs.");
+          "Keep succeeded jobs and their results for this long.");
+  storage(
+      "keep-results-count", number_value(),
+      "Keep at most N succeeded jobs in each queue. Default: as many as fit into a share of the "
+      "disk and the memory.");
   storage("owner", text_value("NAME"),
           "Store the jobs that are added through this daemon in the replica set or node with this "
           "name. Default: the replica set that the daemon hosts, or else the daemon itself.");
@@ -154,9 +157,11 @@ Result<NodeOptions> node_options(const Options& options) {
   const auto keep = options.duration("keep-results");
   if (!keep) return fail(keep.error());
   node.keep_results = *keep;
-  const auto count = options.number("keep-results-count", 0, INT64_MAX);
-  if (!count) return fail(count.error());
-  node.keep_results_count = *count;
+  if (options.has("keep-results-count")) {
+    const auto count = options.number("keep-results-count", 0, INT64_MAX);
+    if (!count) return fail(count.error());
+    node.keep_results_count = *count;
+  }
   auto listen = listen_endpoint(options);
   if (!listen) return fail(listen.error());
   node.listen = listen->text();

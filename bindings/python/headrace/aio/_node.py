@@ -48,7 +48,7 @@ class NodeOptions(TypedDict, total=False):
     lan: bool
     beacon: bool
     keep_results: Seconds
-    keep_results_count: int
+    keep_results_count: int | None
     parallel: int | None
     moved: bool
     force: bool

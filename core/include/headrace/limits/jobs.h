@@ -9,6 +9,14 @@ namespace headrace::limits {
 // The results of all jobs of level memory together: a few of the maximal size.
 inline constexpr std::size_t kUnstoredResults = 256 << 20;
 inline constexpr std::size_t kErrorsKept = 20;  // The newest attempts of one job.
+// The succeeded jobs of an owner take at most this part of its disk, and no more than is still free.
+inline constexpr std::size_t kResultsDiskPercent = 25;
+// So much stays even on a full disk, because the store could not reclaim less.
+inline constexpr std::size_t kResultsOnFullDisk = 4 << 20;
+// One succeeded job is retained for so many bytes of memory, of which the job takes about 3%.
+inline constexpr std::size_t kMemoryPerResult = 1'024;
+// Bounds that number on a large machine, because a start or a failover reads each job's state.
+inline constexpr std::size_t kRetainedResults = 5'000'000;
 
 inline constexpr unsigned kAttempts = 1'000;              // The highest `max_attempts`.
 inline constexpr unsigned kParallel = 1'024;              // The slots of one consumer.

@@ -132,8 +132,7 @@ Result<void> JobRetrier::retry(Turn& turn, const JobPtr& job, const AddedBy& by,
       turn,
       {{std::move(*copy)}, by.with(origin.credential, origin.tenant), run != 0 ? job->number : 0});
   if (!added) return fail(added.error());
-  job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
-  job->extended.edit().retried_as = added->ids.front();
+  storage_.mark_retried(turn, *job, added->ids.front());
   if (job->in_workflow()) storage_.workflows().on_retried(*job, added->ids.front());
   storage_.write(turn, *job);
   fetcher_.on_changed(job);

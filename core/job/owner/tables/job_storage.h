@@ -51,11 +51,15 @@ class JobStorage final {
     return journal_.segments().horizon(time(now)).shows(job);
   }
 
+  // The error for a job that is not retained. `number` is 0 if the job's number is unknown.
+  Error why_gone(const JobId& id, std::uint64_t number) const;
+
   // Writes the job's state, unless the job is of level memory.
   void write(Turn& turn, const Job& job) {
     if (job.stored()) journal_.change(turn, job);
   }
-  // After each of the next four calls, the caller must write the job's state.
+  // After each of the next five calls, the caller must write the job's state.
+  void mark_retried(const Now& now, Job& ended, const JobId& copy);
   void end_wait(Job& parent);  // For a parent that has left WaitingJobs.
   void set_notes(const Now& now, Job& job, Notes notes);
   // Logs the end of the current dispatch, or of the dispatch whose completion is being accepted.

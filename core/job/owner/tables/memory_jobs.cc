@@ -1,7 +1,6 @@
 #include "core/job/owner/tables/memory_jobs.h"
 
 #include "core/base/invariant.h"
-#include "core/job_store/retention.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/node.h"
 
@@ -47,6 +46,7 @@ void MemoryJobs::end(Job& job, MonoTime now) {
     ended_bytes_ -= kept_bytes(*oldest);
     for (const auto& tag : oldest->extras->tags) by_tag_.erase({hash_of_tag(tag), oldest->number});
     handle(*oldest);
+    dropped_.add(oldest->number);
     if (oldest->foreign_id) gone_.emplace_back(now, oldest->id);
   }
 }

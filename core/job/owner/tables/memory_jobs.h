@@ -8,6 +8,7 @@
 
 #include "core/call/answers.h"
 #include "core/job_store/filter.h"
+#include "core/job_store/retention.h"
 #include "core/job_store/tag_index.h"
 
 namespace headrace::job {
@@ -26,6 +27,7 @@ class MemoryJobs final {
   std::uint64_t unhandled(const std::string& queue) const;
   void invariants() const;  // See core/base/invariant.h.
   void forget_ids(MonoTime now);
+  const NumberRange& dropped() const { return dropped_; }  // Covers the jobs that had to make room.
 
   JobPtr find(std::uint64_t number) const;
   // Visits the jobs by ascending number, as long as `use` returns true.
@@ -44,6 +46,7 @@ class MemoryJobs final {
   std::size_t bytes_ = 0;  // Of the unfinished jobs.
   std::deque<std::uint64_t> ended_;
   std::size_t ended_bytes_ = 0;
+  NumberRange dropped_;
   std::map<std::string, std::uint64_t> unhandled_;  // By queue. No count is 0.
   std::unordered_map<JobId, std::uint64_t> ids_;
   std::deque<std::pair<MonoTime, JobId>> gone_;

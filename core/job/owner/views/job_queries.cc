@@ -37,10 +37,9 @@ void JobQueries::look(Turn& turn, const JobId& id, Seen seen, Look how, std::uin
     if (found->info && (how == Look::kAwaited ? !found->job->extended->removed
                                               : storage_.is_retained(later, *found->job)))
       return seen(complete(std::move(*found->info), *found->job, how));
-    seen(fail(Code::kNotFound, "there is no job " + id.hex() +
-                                   " here: it was never added, was removed, or finished "
-                                   "and is past its retention (keep_results; at level "
-                                   "memory, the newest 10,000 jobs)"));
+    auto known = found->job ? found->job->number : storage_.numbers().number_in(id);
+    if (known == 0) known = storage_.memory_jobs().number_of(id);
+    seen(fail(storage_.why_gone(id, known)));
   };
   const auto number = storage_.numbers().number_in(id);
   storage_.lookups().ask({Lookups::Depth::kInfo, number, id, how == Look::kWithPayload,
