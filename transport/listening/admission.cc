@@ -51,11 +51,13 @@ std::optional<std::string> Admission::user_id(wire::Lane lane, BytesView key) {
 std::string Admission::list_users(wire::Lane lane) {
   std::string list(1, kEntryEnd);
   for (const auto& [fd, dialler] : connections_.unanswered(lane)) {
-    if (dialler.kind == Dialler::Kind::kUnknown) {
-      news_.note_once(LogCode::warning("security.users_unknown"),
-                      "the kernel does not tell which user a local connection belongs to, so this "
-                      "node admits the connection; to keep other users out, give the node a "
-                      "credential with --credential");
+    if (dialler.kind == Dialler::Kind::kUnknown && !security_.admitted_users.empty()) {
+      news_.note_once(
+          LogCode::warning("security.users_unknown"),
+          "this node ignores a local connection, because the kernel does not tell which "
+          "user it belongs to; let the node read /proc/net/tcp, or give the node and its "
+          "clients a credential with --credential");
+      continue;
     }
     const auto other = other_user_of(dialler);
     list += std::to_string(fd) + kUserFollows + (other ? std::to_string(*other) : "");

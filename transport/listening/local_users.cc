@@ -9,7 +9,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
+#include <fstream>
+#include <sstream>
+#include <string>
 #include <vector>
 
 #include "transport/system/tcp.h"
@@ -70,6 +74,41 @@ SocketEnd destination_of(const inet_diag_msg& socket) {
   return make_end(socket.idiag_family, socket.id.idiag_dst, socket.id.idiag_dport);
 }
 
+// Reads an end such as "0100007F:1CFC", which has the words of the address as they are in memory.
+bool read_end(const std::string& text, __be32 (&address)[4], __be16& port) {
+  const auto colon = text.find(':');
+  if (colon != 8 && colon != 32) return false;
+  for (std::size_t at = 0; at < colon; at += 8)
+    std::from_chars(text.data() + at, text.data() + at + 8, address[at / 8], 16);
+  std::from_chars(text.data() + colon + 1, text.data() + text.size(), port, 16);
+  port = htons(port);
+  return true;
+}
+
+// All sockets in one of `states`. This is slow, but works in sandboxes that forbid netlink.
+std::vector<inet_diag_msg> sockets_in_proc(std::uint32_t states) {
+  std::vector<inet_diag_msg> all;
+  for (const int family : {AF_INET, AF_INET6}) {
+    std::ifstream table(family == AF_INET ? "/proc/net/tcp" : "/proc/net/tcp6");
+    for (std::string row; std::getline(table, row);) {
+      std::istringstream fields(row);
+      inet_diag_msg socket{};
+      std::string other, source, destination;
+      unsigned state = 0;
+      fields >> other >> source >> destination >> std::hex >> state >> std::dec >> other >> other >>
+          other >> socket.idiag_uid >> other >> socket.idiag_inode;
+      socket.idiag_family = static_cast<std::uint8_t>(family);
+      socket.idiag_state = static_cast<std::uint8_t>(state);
+      auto& id = socket.id;
+      if (fields && state < 32 && (states & 1U << state) != 0 &&
+          read_end(source, id.idiag_src, id.idiag_sport) &&
+          read_end(destination, id.idiag_dst, id.idiag_dport))
+        all.push_back(socket);
+    }
+  }
+  return all;
+}
+
 // Questions to the kernel over NETLINK_SOCK_DIAG, which answers within the call.
 class SocketDiagnosis final {
  public:
@@ -84,13 +123,14 @@ class SocketDiagnosis final {
     return std::nullopt;
   }
 
-  // The sockets of both families with these ports, in one of `states`.
+  // The sockets of both families with these ports, in one of `states`. If netlink does not
+  // work, the result also has sockets with other ports.
   std::vector<inet_diag_msg> list(SocketEnd from, const SocketEnd& to, std::uint32_t states) {
     from.family = AF_INET;
     auto all = ask(from, to, states, NLM_F_DUMP);
     from.family = AF_INET6;
     for (const auto& socket : ask(from, to, states, NLM_F_DUMP)) all.push_back(socket);
-    return all;
+    return all.empty() && !has_answered_ ? sockets_in_proc(states) : all;
   }
 
  private:
@@ -127,6 +167,11 @@ class SocketDiagnosis final {
       for (std::size_t at = 0; at + sizeof head <= size; at += NLMSG_ALIGN(head.nlmsg_len)) {
         std::memcpy(&head, buffer.data() + at, sizeof head);
         if (head.nlmsg_len < sizeof head || at + head.nlmsg_len > size) break;
+        if (int error = -1;
+            head.nlmsg_type == NLMSG_DONE && head.nlmsg_len >= sizeof head + sizeof error) {
+          std::memcpy(&error, buffer.data() + at + sizeof head, sizeof error);
+          has_answered_ |= error == 0;
+        }
         if (head.nlmsg_type == SOCK_DIAG_BY_FAMILY &&
             head.nlmsg_len >= sizeof head + sizeof(inet_diag_msg)) {
           std::memcpy(&sockets.emplace_back(), buffer.data() + at + sizeof head,
@@ -137,6 +182,7 @@ class SocketDiagnosis final {
   }
 
   Descriptor netlink_{::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)};
+  bool has_answered_ = false;  // A list has ended without an error.
 };
 
 }  // namespace
@@ -148,11 +194,10 @@ Dialler dialler_of(int connection) {
   if (!here || !there) return {Kind::kGone};
   if (!may_be_local(*there)) return {Kind::kRemote};
   SocketDiagnosis kernel;
-  if (!kernel.is_open()) {
-    // Anybody can bring about a shortage, so a shortage must not admit the dialler.
-    const bool shortage = errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS;
-    return {shortage ? Kind::kShortage : Kind::kUnknown};
-  }
+  // Anybody can bring about a shortage, so a shortage must not admit the dialler.
+  if (!kernel.is_open() &&
+      (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS))
+    return {Kind::kShortage};
   const auto ours = make_end(*here);
   const auto theirs = make_end(*there);
   auto dialler = kernel.find(theirs, ours, false);
