@@ -83,7 +83,8 @@ void SettingService::review(bool can_send) {
   if (!settings_.up_to_date()) {
     // A set's node joins through its host, and must not wait for the advert of a dead host.
     const bool members_known = node_.membership.ready() || node_.config.is_replica_set;
-    settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds()});
+    settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds(),
+                             node_.refused.as_cause(turn_.mono)});
   }
   settings_.review(turn_.mono);
   if (settings_.freshness().written_off() != node_.owners.role(node_.config.id).is_written_off)

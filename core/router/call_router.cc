@@ -467,8 +467,9 @@ void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
 
 std::string CallRouter::wait_cause(const PendingCalls::Entry& call) const {
   if (call.state != PendingCalls::State::kHere) {
-    auto trouble = node_.refused.as_cause(turn_.mono, call.asked_of);
-    if (trouble.empty()) trouble = routing_.owner_trouble(call);
+    auto trouble = routing_.owner_trouble(call);
+    if (const auto refused = node_.refused.as_cause(turn_.mono, call.asked_of); !refused.empty())
+      trouble += (trouble.empty() ? "" : "; ") + refused;
     return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
   }
   auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();

@@ -77,6 +77,7 @@ void Freshness::review(MonoTime now, const Stores& stores) {
     std::erase_if(*list, [this](const NodeId& store) { return has_pulled(store); });
 
   const auto waited = now - began_;
+  const auto refusal = discovery_.refusal.empty() ? "" : "; " + discovery_.refusal;
   if (may_end(waited)) {
     if (const auto missing = awaited_text(); !vouched_ && !missing.empty()) {
       notes_.push_back(
@@ -84,7 +85,8 @@ void Freshness::review(MonoTime now, const Stores& stores) {
            "this node stopped waiting for the cluster settings of other stores (" + missing +
                "). It continues with the settings that it has. A durable registration "
                "that only those stores know gets no events from this node until one of "
-               "them answers"});
+               "them answers" +
+               refusal});
     }
     up_to_date_ = true;
     overdue_ = false;
@@ -93,8 +95,9 @@ void Freshness::review(MonoTime now, const Stores& stores) {
     return;
   }
   if (waited >= kAbsentStoreWait && !std::exchange(overdue_, true) && !written_off_)
-    notes_.push_back({LogCode::warning("settings.waiting"),
-                      "durable events stay unrouted and schedules wait, because " + why()});
+    notes_.push_back(
+        {LogCode::warning("settings.waiting"),
+         "durable events stay unrouted and schedules wait, because " + why() + refusal});
   for (const auto limit : {kSilentStoreWait, kAbsentStoreWait, kDiscoveryTime}) {
     if (waited < limit) review_at_ = began_ + limit;
   }
@@ -107,7 +110,8 @@ std::string Freshness::awaited_text() const {
   };
   add("running but silent: ", some_of(awaited_.live, name_of_));
   add("not reachable: ", some_of(awaited_.absent, name_of_));
-  add("no answer at: ", some_of(discovery_.silent_seeds, std::identity{}));
+  add(discovery_.refusal.empty() ? "no answer at: " : "not joined: ",
+      some_of(discovery_.silent_seeds, std::identity{}));
   return text;
 }
 
@@ -119,6 +123,11 @@ std::string Freshness::why() const {
            self_.hex() + "'` against another node";
   }
   if (never_joined_ && !discovery_.silent_seeds.empty()) {
+    if (!discovery_.refusal.empty()) {
+      return "this node has joined none of the nodes in `join` (" +
+             some_of(discovery_.silent_seeds, std::identity{}) +
+             "), so it does not know the cluster settings";
+    }
     return "none of the nodes in `join` has answered (" +
            some_of(discovery_.silent_seeds, std::identity{}) +
            "), so this node does not know the cluster settings. Start one of those "

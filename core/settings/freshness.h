@@ -29,6 +29,7 @@ class Freshness final {
     bool begun = true;  // false while the first sync of the store holds back all messages
     bool members_known = true;
     std::vector<std::string> silent_seeds{};
+    std::string refusal{};  // Names a node that has another protocol version, if there is one.
   };
   // The other stores that members and records name, without those that are written off.
   struct Stores {

@@ -75,6 +75,35 @@ TEST_CASE_METHOD(VersionWorld, "A node or leaf of another version is refused, an
   }
 }
 
+TEST_CASE_METHOD(VersionWorld, "A store whose seed has another version logs why it waits") {
+  TestPeer& store = add(2, true);
+  store.has_other_version = true;
+  advance(5s);
+  const auto waiting = std::ranges::find_if(store.notes, [](const std::string& note) {
+    return note.find("schedules wait") != std::string::npos;
+  });
+  REQUIRE(waiting != store.notes.end());
+  CHECK_THAT(*waiting, Catch::Contains("different protocol versions"));
+  CHECK(logged(store, "has answered") == 0);
+}
+
+TEST_CASE("A refused node does not hide the trouble of a call's owner") {
+  SetWorld w;
+  w.start();
+  TestPeer& producer = w.node(false, "main");
+  w.lose_set(20s);
+  TestPeer& stranger = w.add(9, false);
+  stranger.has_other_version = true;
+  producer.peer->on_heard_of(w.now, stranger.id(), "c9");
+  w.settle();
+  const auto add = w.next_call();
+  producer.peer->ask(w.now, add, call::AddJobs{false, {w.new_job()}}, w.now.mono + 2s);
+  w.advance(3s);
+  const std::string& message = producer.answers.at(add).error().message;
+  CHECK_THAT(message, Catch::Contains("the replica set main has no primary"));
+  CHECK_THAT(message, Catch::Contains("different protocol versions"));
+}
+
 TEST_CASE_METHOD(VersionWorld, "A member that was learned by gossip returns with another version") {
   TestPeer& member = add(2, false);
   TestPeer& store = add(3, true);
