@@ -19,6 +19,7 @@ enum class Error::Reason : std::uint8_t {
   kOtherOwner = 9,     // The node would not store this copy of an add at the demanded owner.
   kOtherVersion = 10,  // The client's node has another protocol version.
   kNeedsForce = 11,    // The operation would do harm, and the caller has not accepted that.
+  kBacklogFull = 12,   // A durable registration, or the unmatched events, have reached the limit.
 };
 using Reason = Error::Reason;
 

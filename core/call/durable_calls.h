@@ -17,6 +17,9 @@
 
 namespace headrace::call {
 
+// The longest destination in a change is TOPIC/unmatched.
+inline constexpr std::size_t kDestinationBytes = limits::kTopicBytes + 16;
+
 struct Transact {  // Commits all items or none.
   static constexpr Kind kKind{110};
   static constexpr Server kServer = Server::kOwner;
@@ -28,6 +31,7 @@ struct Transact {  // Commits all items or none.
   std::uint64_t follows = 0;   // as in AddJobs
   Bytes announced{};           // see NewDurables
   AddLabel label{};
+  bool keeps_unmatched = false;  // as in Items
 
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
@@ -36,6 +40,7 @@ struct Transact {  // Commits all items or none.
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
     f.later(follows, std::uint64_t{0}).later(announced, Bytes{});
     label.append_to(f);
+    f.later(keeps_unmatched, false);
   }
 };
 
@@ -114,7 +119,7 @@ struct ChangeOutbox {
   NodeId addressee() const { return at; }
   void fields(auto& f) {
     f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kReplay));
-    f.text(destination, limits::kTopicBytes).id(id);
+    f.text(destination, kDestinationBytes).id(id);
     f.id(at).number(most).bin(to, limits::kFrameBytes).time(since);
   }
 };

@@ -19,6 +19,11 @@ struct Row<DurableRecord> {
         .flag(options.freeze)
         .millis(options.keep_sent)
         .number(of.generation);
+    // Up to release 0.6 this was the default, so a record must say that the caller chose it.
+    constexpr Millis kFormerExpiry = std::chrono::hours{24 * 30};
+    bool is_chosen = options.expires == kFormerExpiry;
+    f.later(options.drop_oldest, false).later(is_chosen, false);
+    if (options.expires == kFormerExpiry && !is_chosen) options.expires = kLongestDuration;
   }
 };
 
@@ -45,8 +50,14 @@ struct DestinationCounts {
   void fields(auto& f) {
     f.number(of.pending).number(of.pending_bytes).number(of.attempts).number(of.dead);
     f.number(of.sent).number(of.dropped).number(of.unreadable).number(of.skipped);
-    f.number(of.diverged).number(of.lost);
+    f.number(of.diverged).number(of.lost).number(of.backlog_percent);
   }
+};
+
+struct TopicCount {
+  std::string topic{};
+  std::uint64_t count = 0;
+  void fields(auto& f) { f.text(topic, limits::kTopicBytes).number(count); }
 };
 
 }  // namespace
@@ -66,6 +77,11 @@ struct Row<OutboxInfo> {
   static void fields(auto& f, OutboxInfo& of) {
     f.flag(of.running).flag(of.held).number(of.unrouted);
     f.list(of.destinations, limits::kValueElements).number(of.no_destination);
+    std::vector<TopicCount> topics;
+    for (const auto& [topic, count] : of.unmatched_topics) topics.push_back({topic, count});
+    f.number(of.unmatched).number(of.unmatched_percent);
+    f.list(topics, limits::kListedUnmatchedTopics);
+    for (const TopicCount& one : topics) of.unmatched_topics[one.topic] = one.count;
   }
 };
 

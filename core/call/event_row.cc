@@ -99,15 +99,16 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
   const auto headers = encode_headers(event.headers);
   if (!headers) return fail(headers.error());
   if (auto room = check_room_for_own(event.headers, *headers); !room) return room;
-  const EventRow row{.id = id,
-                     .flags = static_cast<std::uint8_t>((event.retain ? EventRow::kRetain : 0) |
-                                                        (event.local ? EventRow::kLocal : 0) |
-                                                        (event.id ? EventRow::kNamed : 0)),
-                     .require = event.require,
-                     .topic = event.topic,
-                     .params = *params,
-                     .headers = *headers,
-                     .payload = event.payload};
+  const EventRow row{
+      .id = id,
+      .flags = static_cast<std::uint8_t>(
+          (event.retain ? EventRow::kRetain : 0) | (event.local ? EventRow::kLocal : 0) |
+          (event.id ? EventRow::kNamed : 0) | (event.require == 0U ? EventRow::kOptional : 0)),
+      .require = event.require.value_or(0),
+      .topic = event.topic,
+      .params = *params,
+      .headers = *headers,
+      .payload = event.payload};
   return check_published(row).map([&] { wire::Writer(items).bin(row.bytes()); });
 }
 
@@ -150,11 +151,12 @@ JobSpec to_job_spec(NewJob job) {
 }
 
 DurableEvent to_durable_event(const EventRow& row) {
+  const bool is_given = row.require > 0 || row.has(EventRow::kOptional);
   return {.topic = std::string(row.topic),
           .params = decode_params(row.params).value_or(ParamSet{}),
           .payload = Bytes(row.payload),
           .headers = decode_headers(row.headers),
-          .require = row.require,
+          .require = is_given ? std::optional<unsigned>(row.require) : std::nullopt,
           .retain = row.has(EventRow::kRetain)};
 }
 

@@ -28,10 +28,11 @@ struct EventRow {
     kAgain = 1,  // The event was DEAD, and is being retried.
     kRetain = 2,
     kLocal = 4,
-    kPlain = 8,      // The event was published as best effort.
-    kChosen = 16,    // The destination's `where` has matched, and a changed `where` is ignored.
-    kNamed = 32,     // The caller chose the ID. Set only in the publishing call.
-    kReplayed = 64,  // A copy of a SENT row, which is not kept a second time.
+    kPlain = 8,       // The event was published as best effort.
+    kChosen = 16,     // The destination's `where` has matched, and a changed `where` is ignored.
+    kNamed = 32,      // The caller chose the ID. Set only in the publishing call.
+    kReplayed = 64,   // A copy of a SENT row, which is not kept a second time.
+    kOptional = 128,  // The event needs no durable registration.
   };
   static constexpr std::size_t kFixedBytes = 49;
 
@@ -46,6 +47,8 @@ struct EventRow {
   BytesView holder{};
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
+  // Whether the event must be refused or kept if it matches no durable registration.
+  bool needs_match() const { return !has(kOptional) && !has(kRetain); }
   Bytes bytes() const;
   // Returns nothing unless the row is complete and its topic is valid.
   static std::optional<EventRow> read(BytesView bytes);
@@ -66,6 +69,8 @@ struct EventRow {
 struct Items {
   std::vector<NewJob> jobs{};
   std::vector<BytesView> events{};
+  // The events' writer cannot be told that no durable registration matches, so they are kept.
+  bool keeps_unmatched = false;
 };
 // Both return kInvalid with the value and the broken rule, or kForbidden for a topic under `$sys`.
 Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id);

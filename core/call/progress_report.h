@@ -48,7 +48,6 @@ struct WaitingWork {
     kUnsuccessful = 22,  // The runs of a topic are unsuccessful, whether or not jobs are due.
     kHung = 23,          // The runs that the jobs wait for last far longer than any success.
     kDiscarded = 24,     // A suspended queue drops its jobs, or lets them run out of time.
-    kUnwanted = 25,      // Durable events match no durable registration, and are not kept.
   };
 
   Cause cause = Cause::kUnfinishedWrite;

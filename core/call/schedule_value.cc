@@ -33,7 +33,7 @@ Value part_value(const DurableEvent& event) {
   for (const auto& [name, text] : event.headers) headers.set(name, text);
   if (!headers.empty()) row.set("headers", std::move(headers));
   if (event.retain) row.set("retain", true);
-  if (event.require > 0) row.set("require", event.require);
+  if (event.require) row.set("require", *event.require);
   return row;
 }
 

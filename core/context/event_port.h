@@ -39,6 +39,8 @@ class EventPort {
   // A durable event is on disk: for plain registrations, as delivered at `depth`. Without one it was retained in an
   // earlier life, and is only to be kept.
   virtual void on_stored(const EventRow&, std::optional<unsigned> /*depth*/) {}
+  // Whether on_stored() would now offer the event to a registration, whose filter may reject it.
+  virtual bool has_listener(const EventRow&) { return false; }
   // This node's own, by id, for whoever asks.
   virtual std::vector<RegistrationInfo> registrations() const { return {}; }
   // Whether one of them may hear of `$sys.job`. Asked often.

@@ -3,6 +3,7 @@
 namespace headrace {
 
 using schedule::Port;
+using Source = outbox::Relay::Source;
 
 AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay,
                            std::string_view credential)
@@ -12,16 +13,17 @@ AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& rela
       of_schedules_{job::AddedBy().with(credential, {})} {
   owner_.outcomes().publish_by(
       [this](Turn&, const std::vector<BytesView>& events, std::string_view holder) {
-        return relay_.publish(turn_, events, true, holder).map([&](const auto&) {
+        return relay_.publish(turn_, events, Source::kJob, holder).map([&](const auto&) {
           return relay_.seal(turn_);
         });
       });
 }
 
-Result<Committed> AtomicWriter::publish(const std::vector<BytesView>& events, Level level,
-                                        const call::AddLabel& label, std::string_view holder) {
+Result<Committed> AtomicWriter::publish(const std::vector<BytesView>& events, Source source,
+                                        Level level, const call::AddLabel& label,
+                                        std::string_view holder) {
   owner_.admission().caller_order().on_complete(turn_, label);
-  auto stored = relay_.publish(turn_, events, false, holder);
+  auto stored = relay_.publish(turn_, events, source, holder);
   if (!stored) return fail(stored.error());
   for (Stored& one : *stored) one.level = level;
   return Committed{std::move(*stored)};
@@ -29,8 +31,9 @@ Result<Committed> AtomicWriter::publish(const std::vector<BytesView>& events, Le
 
 void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Origin& from,
                           std::string_view holder, Done done) {
+  const auto source = items.keeps_unmatched ? Source::kTable : Source::kCaller;
   if (items.jobs.empty() && !owner_.admission().has_waiting_adds(from))
-    return done(publish(items.events, level, from.label, holder), level);
+    return done(publish(items.events, source, level, from.label, holder), level);
   // The events may have to wait for a later turn.
   struct Events {
     std::vector<Bytes> rows;
@@ -40,14 +43,15 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Ori
   const auto events = std::make_shared<Events>(
       Events{{items.events.begin(), items.events.end()}, std::string(holder)});
   if (items.jobs.empty()) {
-    auto next = [this, events, level, label = from.label, done = std::move(done)] {
-      done(publish({events->rows.begin(), events->rows.end()}, level, label, events->holder),
-           level);
+    auto next = [this, events, source, level, label = from.label, done = std::move(done)] {
+      done(
+          publish({events->rows.begin(), events->rows.end()}, source, level, label, events->holder),
+          level);
     };
     return owner_.admission().after_waiting_adds(from, std::move(next));
   }
-  const auto beside = [this, events](Turn&) {
-    return relay_.publish(turn_, {events->rows.begin(), events->rows.end()}, false, events->holder)
+  const auto beside = [this, events, source](Turn&) {
+    return relay_.publish(turn_, {events->rows.begin(), events->rows.end()}, source, events->holder)
         .map([&](std::vector<Stored> stored) {
           events->stored = std::move(stored);
           return relay_.seal(turn_);
@@ -78,7 +82,7 @@ void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::B
 Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& mark) {
   auto rows = mark(turn_);
   if (!rows) return fail(rows.error());
-  const auto stored = relay_.publish(turn_, {event}, true);
+  const auto stored = relay_.publish(turn_, {event}, Source::kJob);
   if (stored) rows->append(relay_.seal(turn_));
   write(*rows);
   return stored.map([&](const auto&) {

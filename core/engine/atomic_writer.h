@@ -46,8 +46,8 @@ class AtomicWriter final {
   void end_turn(JobTransfer& job_transfer, schedule::Scheduler& scheduler);
 
  private:
-  Result<Committed> publish(const std::vector<BytesView>& events, Level level,
-                            const call::AddLabel& label, std::string_view holder);
+  Result<Committed> publish(const std::vector<BytesView>& events, outbox::Relay::Source source,
+                            Level level, const call::AddLabel& label, std::string_view holder);
   Result<schedule::Port::Run> fire_event(BytesView event, const schedule::Port::Beside& mark);
 
   Turn& turn_;

@@ -33,10 +33,13 @@ Result<void> DurableService::open(const Snapshot& store) {
   const auto stored = [this](const EventRow& event, std::optional<unsigned> depth) {
     if (event.topic != kJobAlarmTopic) node_.events.on_stored(event, depth);
   };
+  const auto has_listener = [this](const EventRow& event) {
+    return node_.events.has_listener(event);
+  };
   parts_.relay = std::make_unique<outbox::Relay>(
-      turn_.mono,
-      outbox::Relay::Config{config.id, config.name, config.seed ^ config.incarnation,
-                            parts_.owner->time(turn_), config.disk_bytes, config.reopened, stored});
+      turn_.mono, outbox::Relay::Config{config.id, config.name, config.seed ^ config.incarnation,
+                                        parts_.owner->time(turn_), config.disk_bytes,
+                                        config.reopened, stored, has_listener});
   if (auto opened = parts_.relay->open(turn_, store); !opened) return opened;
   parts_.writer =
       std::make_unique<AtomicWriter>(turn_, *parts_.owner, *parts_.relay, config.credential);
@@ -98,8 +101,12 @@ void DurableService::end_turn() {
   answer_declarations();
   // The first call waits until the registrations are known, unless its deadline has passed.
   WaitingCalls& waiting = parts_.waiting;
+  const bool is_overdue = settings_.freshness().overdue();
+  const bool has_changed = std::exchange(was_overdue_, is_overdue) != is_overdue;
   if (!waiting.any(Awaits::kRoutes)) return;
-  if (!parts_.relay->conditions().routes() && waiting.oldest_is_open(Awaits::kRoutes)) return;
+  if (!parts_.relay->conditions().routes() && !has_changed &&
+      waiting.oldest_is_open(Awaits::kRoutes))
+    return;
   waiting.release(Awaits::kRoutes, [this](Ticket ticket, call::Any& call) {
     serve(ticket, std::get<call::Transact>(call));
   });
@@ -140,7 +147,14 @@ void DurableService::commit(Ticket ticket, call::Transact& call, Result<Items> i
                             const job::Origin& from) {
   if (!items) return router_.close_call(ticket, fail(items.error()));
   // An event that requires destinations waits until they are known. Later events wait behind it.
-  const auto requires_some = [](BytesView row) { return EventRow::read(row)->require > 0; };
+  // So does an event that may be refused for lack of a match, but only during an ordinary start.
+  // After that, it is stored unrouted, and kept in any case.
+  items->keeps_unmatched = call.keeps_unmatched;
+  const auto requires_some = [&](BytesView row) {
+    const auto event = *EventRow::read(row);
+    return event.require > 0 || (!call.keeps_unmatched && !settings_.freshness().overdue() &&
+                                 parts_.relay->lacks_match(event));
+  };
   // A call with a reserved place has come before all calls that wait here.
   if (from.place == 0 &&
       (parts_.waiting.any(Awaits::kRoutes) ||

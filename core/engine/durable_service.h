@@ -39,6 +39,7 @@ class DurableService final : public Service {
     MonoTime give_up_at;
   };
   std::deque<Declaration> declarations_;
+  bool was_overdue_ = false;  // Freshness::overdue() at the end of the last turn.
 };
 
 }  // namespace headrace

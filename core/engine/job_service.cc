@@ -199,7 +199,7 @@ void JobService::publish_alarms() {
   for (const Bytes& row : std::exchange(alarms_, {})) {
     const auto alarm = EventRow::read(row);
     if (alarm && parts_.relay->has_destination(*alarm))
-      static_cast<void>(parts_.relay->publish(turn_, {row}, true));
+      static_cast<void>(parts_.relay->publish(turn_, {row}, outbox::Relay::Source::kJob));
   }
 }
 

@@ -365,6 +365,11 @@ std::string JobTransfer::events_left(const Now& now) const {
            (one.why.empty() ? "" : " (" + one.why + ")") + "; `headrace outbox " +
            (one.pending > 0 ? "drop" : "discard") + "` deletes them";
   }
+  if (outbox.unmatched > 0) {
+    return std::to_string(outbox.unmatched) +
+           " durable events are kept until a registration matches; `headrace outbox drop "
+           "'>/unmatched'` deletes them";
+  }
   return outbox.unrouted > 0 ? "durable events are not routed yet" : "";
 }
 

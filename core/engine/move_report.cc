@@ -49,6 +49,12 @@ void report_events(const StoreParts& parts, call::MoveReport& report) {
   const auto moving = parts.job_transfer->mover().events_left();
   add_moving(report, moving + outbox.unrouted, "durable events");
   const auto at_node = " --node " + shell_word(parts.node.config.name) + "`";
+  if (outbox.unmatched > 0) {
+    report.stays.push_back(count_of(outbox.unmatched, "durable event") +
+                           " without a matching registration: register a receiver, or delete with "
+                           "`headrace outbox drop '>/unmatched'" +
+                           at_node);
+  }
   std::uint64_t outgoing = 0;
   for (const DestinationInfo& one : outbox.destinations) {
     if (one.dead > 0 && (one.inbox || moving == 0)) {

@@ -112,8 +112,8 @@ class EventMachine final {
   bool hears_jobs() const { return of_jobs_ > 0; }
   // The number of nodes that an event on `topic` would go to. 0 for an invalid topic.
   bool is_opening(std::string_view topic) const { return sender_.is_opening(topic); }
-  std::size_t match_count(std::string_view topic) const {
-    return sender_.router().match_count(topic);
+  std::size_t match_count(std::string_view topic, Scope scope = {}) const {
+    return sender_.router().match_count(topic, scope);
   }
 
   // --- Requests

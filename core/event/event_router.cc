@@ -161,8 +161,8 @@ bool EventRouter::offers(const Interest& interest, std::string_view topic) const
   return own && (interest.sink || *own == delivered(topic));
 }
 
-std::size_t EventRouter::match_count(std::string_view topic) const {
-  const auto found = route(topic);
+std::size_t EventRouter::match_count(std::string_view topic, Scope scope) const {
+  const auto found = route(topic, scope);
   return found ? found->reach(self_) : 0;
 }
 

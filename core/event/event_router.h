@@ -54,7 +54,7 @@ class EventRouter final {
   // Grows whenever an answer of route() may be another than before.
   std::uint64_t changes() const { return changes_; }
   // Nodes that an event there may go to; 0 for what is no topic.
-  std::size_t match_count(std::string_view topic) const;
+  std::size_t match_count(std::string_view topic, Scope scope = {}) const;
 
  private:
   // An interest but for its topic. Many agree in it, so it is kept once.

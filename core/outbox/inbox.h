@@ -26,6 +26,7 @@ class Inbox final : public Line {
   // The answer to HandleRows: `count` rows were handled, and with `error` the next row failed. With
   // `give_up`, the row that failed becomes DEAD at once.
   void handled(std::uint64_t count, std::optional<std::string> error, bool give_up = false);
+  bool is_full() const { return backlog_limit() > 0 && backlog_bytes() >= backlog_limit(); }
   bool busy() const { return first_ != 0; }
 
   // Calls `done` when all copies are appended. Report that only after the turn's sync. A call with

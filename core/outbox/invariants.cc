@@ -91,6 +91,7 @@ void Relay::invariants() const {
   lines_.invariants();
   marks_.invariants();
   unrouted_->invariants();
+  unmatched_.invariants();
   for (const auto& [name, inbox] : inboxes_) inbox->invariants();
   for (const auto& [to, stream] : streams_) {
     stream->invariants();

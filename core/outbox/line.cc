@@ -223,16 +223,16 @@ void Line::charge(Turn& turn, std::string_view error, bool for_good) {
 // Why the first row has expired, or null.
 const char* Line::why_expired(Turn& turn) {
   if (present_ || name_.name == kTransfers) return nullptr;
-  const bool heavy =
-      lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
+  const auto share = lines_.share_of_disk(options_.disk_percent);
+  const bool heavy = options_.drop_oldest && share > 0 && head_.bytes > share;
+  if (!heavy && options_.expires >= kLongestDuration) return nullptr;
   const MonoTime now = turn.mono;
   const Micros time = lines_.time(now);
   lines_.uptime().keep_saved(turn, time);
-  const auto age =
-      std::clamp<Micros>(lines_.uptime().since(front_stamp(), time), {}, options_.expires);
-  const auto due =
-      std::max<MonoTime>(*absent_since_ + std::clamp(options_.expires, kLeastGrace, kGrace),
-                         heavy ? now : now + (options_.expires - age));
+  const Millis expires = std::min(options_.expires, kLongestDuration);
+  const auto age = std::clamp<Micros>(lines_.uptime().since(front_stamp(), time), {}, expires);
+  const auto due = std::max<MonoTime>(*absent_since_ + std::clamp(expires, kLeastGrace, kGrace),
+                                      heavy ? now : now + (expires - age));
   if (now >= due) {
     return heavy
                ? "dropped, because the receiver was absent and the backlog exceeded `disk_percent`"

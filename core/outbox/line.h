@@ -60,6 +60,11 @@ class Line {
   const LineName& name() const { return name_; }
   const Head& head() const { return head_; }
   std::uint64_t pending() const { return head_.tail - std::max(head_.done, head_.drop_to); }
+  std::uint64_t backlog_bytes() const { return pending() > 0 ? head_.bytes : 0; }
+  // The backlog at which the Relay refuses events. 0 means none.
+  std::uint64_t backlog_limit() const {
+    return options_.drop_oldest ? 0 : lines_.share_of_disk(options_.disk_percent);
+  }
   Number last_written() const { return written_; }  // The last row that look() can find.
   // Why delivery is stalled. Empty if it is not.
   virtual std::string why() const;

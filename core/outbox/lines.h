@@ -7,6 +7,7 @@
 // One thread. No Line may be destroyed while its Lines is still in use.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <vector>
 
@@ -19,6 +20,11 @@ namespace headrace::outbox {
 
 class Line;
 
+// Rounds down, and is at most 100. A `limit` of 0 means none.
+inline unsigned percent_of_limit(std::uint64_t used, std::uint64_t limit) {
+  return limit == 0 ? 0 : static_cast<unsigned>(std::min(used, limit) * 100 / limit);
+}
+
 class Lines final {
  public:
   // `time` is the store's clock at `now`. A `disk_bytes` of 0 means unknown.
@@ -28,6 +34,8 @@ class Lines final {
   Epoch life() const { return life_; }
   Micros time(MonoTime now) const { return std::chrono::floor<Micros>(now - zero_); }
   Uptime& uptime() { return uptime_; }
+  // In bytes. 0 if the size of the disk is unknown.
+  std::uint64_t share_of_disk(unsigned percent) const { return disk_bytes_ / 100 * percent; }
 
   // The batch for writes that must be atomic with the heads.
   WriteBatch& closing(Turn& turn, Level level) {

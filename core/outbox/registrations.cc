@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/outbox/stream.h"
 #include "core/topic/system_topics.h"
 #include "headrace/limits/fields.h"
 #include "headrace/topic.h"
@@ -60,6 +61,17 @@ bool Registered::selects(const EventRow& event) const {
                         event.payload.size(), event.id, event.headers});
 }
 
+std::uint64_t Registered::backlog_bytes() const {
+  return stream->backlog_bytes() + (inbox != nullptr ? inbox->backlog_bytes() : 0);
+}
+
+void Registrations::Route::append(Turn& turn, Bytes& row) const {
+  for (const Registered* one : to) {
+    EventRow::set(row, EventRow::kChosen, !one->sees_all());
+    one->stream->append(turn, row);
+  }
+}
+
 void Registrations::set(const std::string& name, Registered registration) {
   const NodeId node = registration.node;
   remove(node, name);
@@ -82,6 +94,14 @@ const Registered* Registrations::find(const NodeId& node, const std::string& nam
   return at == all_.end() ? nullptr : &at->second;
 }
 
+bool Registrations::matches(std::string_view topic, const NodeId* only) const {
+  bool found = false;
+  tree_.walk(topic, [&](std::size_t, const std::vector<const Registered*>& there) {
+    for (const Registered* one : there) found |= only == nullptr || one->node == *only;
+  });
+  return found;
+}
+
 const Registrations::Route& Registrations::route(const EventRow& event) {
   met_.clear();
   route_.to.clear();
@@ -94,6 +114,7 @@ const Registrations::Route& Registrations::route(const EventRow& event) {
         route_.depth = std::max(route_.depth, static_cast<unsigned>(level));
     }
   });
+  route_.is_matched = !met_.empty();
   for (const auto& [level, one] : met_) {
     const Wanted& wanted = one->record.wanted;
     if ((level == route_.depth || wanted.sink) &&

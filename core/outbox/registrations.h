@@ -9,9 +9,11 @@
 #include "core/call/event_row.h"
 #include "core/selector/selector.h"
 #include "core/topic/topic_tree.h"
+#include "core/turn/turn.h"
 
 namespace headrace::outbox {
 
+class Line;
 class Stream;
 
 // The prefix of a registration's shared record. The node's ID, a dot and the name follow.
@@ -23,10 +25,12 @@ struct Registered {
   TopicPattern pattern;
   Selector where;
   Stream* stream = nullptr;
+  const Line* inbox = nullptr;  // Only for a registration of this node.
 
   // The message of kInvalid names the value and the broken rule.
   static Result<Registered> make(const NodeId& node, const std::string& name, DurableRecord record);
   bool selects(const EventRow& event) const;
+  std::uint64_t backlog_bytes() const;  // On this node, in the stream and the inbox.
   // A registration with a `count`, or with an inverted `every`, must be sent every event.
   bool sees_all() const {
     return record.wanted.count || (record.wanted.every > Micros{0} && !record.wanted.phase);
@@ -38,12 +42,18 @@ class Registrations final {
   struct Route {
     unsigned depth = 0;  // The topic level at which a registration claims the event.
     std::vector<const Registered*> to{};
+    bool is_matched =
+        false;  // A registration covers the topic, though a filter may reject the event.
+
+    void append(Turn& turn, Bytes& row) const;  // To the stream of each destination.
   };
 
   void set(const std::string& name, Registered registration);
   bool remove(const NodeId& node, const std::string& name);
   const Registered* find(const NodeId& node, const std::string& name) const;
   std::size_t size() const { return all_.size(); }
+  // Route::is_matched for an event at `topic`, which may have to stay at the node `only`.
+  bool matches(std::string_view topic, const NodeId* only) const;
   // The result is valid until the next call.
   const Route& route(const EventRow& event);
 

@@ -40,10 +40,11 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
       add_inbox(found).take_back(turn, !config_.reopened);
     if (found.name == unrouted.name) unrouted = found;
   }
-  unrouted_ = std::make_unique<Unrouted>(lines_, unrouted, registrations_);
+  unrouted_ = std::make_unique<Unrouted>(lines_, unrouted, registrations_, unmatched_);
   set_conditions({});
   return marks_.open(turn, store)
       .and_then([&] { return lines_.uptime().open(store, lines_.time(turn.mono)); })
+      .and_then([&] { return unmatched_.open(turn, store); })
       .and_then([&] { return ids_.open(lines_.time(turn.mono), store); })
       .and_then([&] {
         return retained_.open(turn, store,
@@ -104,6 +105,7 @@ void Relay::set_conditions(const Conditions& conditions) {
       stream->meet(there_.contains(to.first), conditions.held);
   }
   unrouted_->set_bound(conditions.routes() ? kLastNumber : 0);
+  unmatched_.set_routes(conditions.routes());
   for (const auto& [name, inbox] : inboxes_) inbox->set_room(conditions.room);
   marks_.tell_all();
 }
@@ -118,6 +120,7 @@ void Relay::meet(const NodeId& node, bool there) {
 void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& name,
                              std::optional<DurableRecord> record) {
   const bool own = node == config_.self;
+  unmatched_.on_registration();
   if (!record) {
     // The registration may return with the same generation, without the events of the meantime.
     for (const auto& [to, stream] : streams_) {
@@ -148,6 +151,7 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
     made->stream->meet(there_.contains(node), conditions_.held);
   }
   if (own) {
+    made->inbox = &inbox(name);
     inbox(name).set_generation(turn, made->record.generation);
     inbox(name).set_options(name + "/inbox", made->record.options);
     if (inbox(name).head().inbox.spent) spent_.push_back(name);
@@ -184,6 +188,10 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
   const Registered* registration = registrations_.find(config_.self, name);
   if (registration != nullptr && generation != 0 && generation < registration->record.generation)
     return "the registration was removed and created again";
+  if (registration != nullptr && inboxes_.at(name)->is_full()) {
+    full_inboxes_.insert(inboxes_.at(name).get());
+    return "its inbox has reached the limit `disk_percent`";
+  }
   // A transfer batch is refused instead. A closed window would keep its jobs frozen at the sender.
   if (conditions_.room || name == kTransfers) return {};
   // This node's own rows give their space back only by way of the callback.
@@ -274,7 +282,7 @@ bool Relay::callbacks_idle() const {
   return std::ranges::none_of(inboxes_, [](const auto& one) { return one.second->busy(); });
 }
 
-bool Relay::streams_idle() const { return all_idle(streams_); }
+bool Relay::streams_idle() const { return !unmatched_.is_releasing() && all_idle(streams_); }
 bool Relay::inboxes_idle() const { return all_idle(inboxes_); }
 
 WriteBatch Relay::seal(Turn& turn) {
@@ -284,12 +292,17 @@ WriteBatch Relay::seal(Turn& turn) {
 
 void Relay::end_turn(Turn& turn) {
   if (ids_.changed()) ids_.write(lines_.closing(turn, Level::kDisk));
+  unmatched_.end_turn(turn);
   lines_.end_turn(turn);
+  if (std::erase_if(full_inboxes_, [](const Inbox* one) { return !one->is_full(); }) > 0)
+    marks_.tell_all();
   marks_.end_turn(turn);
   if (!stored_.empty()) tell_stored(turn);
   if (!passes_.empty()) end_passes(turn);
 }
 
-MonoTime Relay::next_timer() const { return lines_.next_timer(); }
+MonoTime Relay::next_timer() const {
+  return std::min(lines_.next_timer(), unmatched_.next_timer());
+}
 
 }  // namespace headrace::outbox

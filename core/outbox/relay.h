@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 
 #include "core/base/metric_list.h"
 #include "core/call/activity_calls.h"
@@ -30,6 +31,8 @@ class Relay final : private Marks::Taker {
     bool reopened = false;  // The same process had the store open before, so it did not crash.
     // Passes a synced event to best-effort registrations. No depth: retained before this start.
     std::function<void(const EventRow&, std::optional<unsigned> depth)> stored;
+    // Whether `stored` would now offer the event to a best-effort registration.
+    std::function<bool(const EventRow&)> has_listener = [](const EventRow&) { return false; };
   };
   struct Conditions {
     bool view = false;  // SharedSettings::up_to_date()
@@ -70,10 +73,19 @@ class Relay final : private Marks::Taker {
   // This node's registrations whose `count` has run out.
   std::vector<std::string> take_spent() { return std::exchange(spent_, {}); }
 
-  // All or none: kNotFound, kFull. With `of_job`, rows are never repeats, and a full disk is fine.
-  // Retained events count against the share of `holder`: see Shares.
+  // Decides what becomes of an event that needs a durable registration and matches none.
+  enum class Source : std::uint8_t {
+    kCaller,  // The event is refused.
+    kTable,   // A relay's row, whose writer cannot be told. The event is kept.
+    // A handler, a schedule or an alarm. The event is kept, unless a best-effort registration
+    // listens. These rows are never repeats, and a full disk is fine.
+    kJob,
+  };
+  bool lacks_match(const EventRow& event) const;  // By the registrations that are known so far.
+  // All or none: kNotFound, kFull. Retained events count against the share of `holder`: see Shares.
   Result<std::vector<Stored>> publish(Turn& turn, const std::vector<BytesView>& rows,
-                                      bool of_job = false, std::string_view holder = {});
+                                      Source source = Source::kCaller,
+                                      std::string_view holder = {});
   // Returns the batch that commits all changes so far. The caller writes it in this turn.
   WriteBatch seal(Turn& turn);
   // Returns false if the kind is unknown. A malformed message makes `in` fail.
@@ -108,7 +120,6 @@ class Relay final : private Marks::Taker {
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
   void leave(Turn& turn);  // For a shutdown. Callbacks that still run do not count as crashes.
   std::uint64_t unrouted() const { return unrouted_->pending(); }
-  UnwantedEvents& unwanted_events() { return unrouted_->unwanted(); }
   bool callbacks_idle() const;
   bool streams_idle() const;  // Every stream is empty or stalled.
   bool inboxes_idle() const;  // Every inbox is empty or stalled.
@@ -162,8 +173,9 @@ class Relay final : private Marks::Taker {
   void forward_page(Turn& turn, Forward forward);
 
   // relay_publish.cc
-  Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job,
+  Result<void> check(const Now& now, const std::vector<BytesView>& rows, Source source,
                      std::string_view holder);
+  Result<void> check_route(const EventRow& event, const Registrations::Route& route, Source source);
   void tell_stored(Turn& turn);
 
   // relay_operations.cc
@@ -180,7 +192,9 @@ class Relay final : private Marks::Taker {
   RecentIds ids_;
   std::map<std::pair<NodeId, std::string>, std::unique_ptr<Stream>> streams_;
   std::map<std::string, std::unique_ptr<Inbox>> inboxes_;
+  Unmatched unmatched_{config_.self, lines_, registrations_, [this] { unrouted_->nudge(); }};
   std::unique_ptr<Unrouted> unrouted_;
+  mutable std::set<const Inbox*> full_inboxes_;  // Their senders have been told to wait.
   std::set<NodeId> there_;
   Carrier* carrier_ = nullptr;
   Stream* moving_ = nullptr;       // It sends nothing, because its events go to another store.

@@ -44,7 +44,10 @@ DestinationInfo Relay::info_of(const Line& line, MonoTime now) const {
   if (info.inbox) info.node = config_.self;
   const Registered* registration = registrations_.find(info.node, info.name);
   info.node_name = registration != nullptr ? registration->record.node_name : info.node.hex();
-  if (registration != nullptr) info.topic = registration->record.wanted.topic;
+  if (registration == nullptr) return info;
+  info.topic = registration->record.wanted.topic;
+  if (!info.inbox)
+    info.backlog_percent = percent_of_limit(registration->backlog_bytes(), line.backlog_limit());
   return info;
 }
 
@@ -69,6 +72,7 @@ std::vector<Line*> Relay::named(const std::string& destination) const {
 OutboxInfo Relay::info(MonoTime now, const std::string& only) const {
   OutboxInfo all{running_, conditions_.held, unrouted_->pending()};
   all.no_destination = unrouted_->no_destination();
+  unmatched_.describe(all);
   for (const Line* line : named(only)) {
     auto info = info_of(*line, now);
     if (!info.topic.empty() || info.pending + info.dead > 0)
@@ -99,6 +103,11 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
   if (call.how == How::kForward) return forward(turn, call, std::move(done));
   if (call.how == How::kDrop && call.destination == kTransfers)
     return done(turn, drop_unreadable_transfers(turn));
+  if (call.how == How::kDrop && call.destination.ends_with(kUnmatchedSuffix)) {
+    const auto topics = TopicPattern::parse(
+        call.destination.substr(0, call.destination.size() - kUnmatchedSuffix.size()));
+    return done(turn, topics.map([&](const auto& some) { return unmatched_.drop(turn, some); }));
+  }
   const auto lines = named(call.destination);
   if (lines.empty() && !call.destination.empty())
     return done(turn, fail(no_such_destination(call.destination, config_.name)));
@@ -198,7 +207,9 @@ void Relay::metrics(MetricList& out) const {
   out.gauge("headrace_durable_events_unrouted", unrouted_->pending(),
             "Durable events that wait until this node knows the cluster's registrations.");
   out.counter("headrace_durable_events_unwanted_total", unrouted_->no_destination(),
-              "Durable events that matched no durable registration and were not kept.");
+              "Durable events that matched no durable registration and did not need one.");
+  out.gauge("headrace_durable_events_unmatched", unmatched_.count(),
+            "Durable events that are kept until a durable registration matches.");
   out.gauge("headrace_durable_events_outgoing", outgoing,
             "Copies of durable events that wait to be sent.");
   out.counter("headrace_durable_events_sent_total", sent,

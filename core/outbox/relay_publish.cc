@@ -1,6 +1,8 @@
 // Relay: events that are published at this node.
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/outbox/relay.h"
+#include "core/topic/system_topics.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
 
@@ -17,8 +19,50 @@ Error used_id(const EventRow& event) {
 
 }  // namespace
 
-Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bool of_job,
+bool Relay::lacks_match(const EventRow& event) const {
+  return event.needs_match() &&
+         !registrations_.matches(event.topic,
+                                 event.has(EventRow::kLocal) ? &config_.self : nullptr);
+}
+
+Result<void> Relay::check_route(const EventRow& event, const Registrations::Route& route,
+                                Source source) {
+  const auto refused = [&] { return "the event at " + shown(event.topic) + " was not stored: "; };
+  if (route.to.size() < event.require) {
+    return fail(Code::kNotFound, refused() + "require is " + std::to_string(event.require) +
+                                     ", but the number of matching durable registrations is " +
+                                     std::to_string(route.to.size()));
+  }
+  for (const Registered* to : route.to) {
+    const auto limit = to->stream->backlog_limit();
+    // Nobody would learn that an alarm was refused, and each failed job has only one.
+    if (limit == 0 || to->backlog_bytes() < limit || event.topic == kJobAlarmTopic) continue;
+    return fail(Code::kFull, Reason::kBacklogFull,
+                refused() + "the backlog of the durable registration " + to->stream->name().name +
+                    '@' + to->record.node_name + " at node " + config_.name +
+                    " has reached its limit of " + format_size(limit) +
+                    "; let its receiver catch up, delete the backlog with `headrace outbox drop`, "
+                    "or register with a higher `disk_percent` or with `drop_oldest`");
+  }
+  // An unrouted event may still find a registration, and is kept if it does not.
+  if (route.is_matched || !event.needs_match() || !conditions_.routes()) return {};
+  if (source == Source::kCaller) {
+    return fail(Code::kNotFound,
+                refused() +
+                    "no durable registration matches; register its receiver first, or pass "
+                    "require=0 (--require 0) if the event may be lost");
+  }
+  if (unmatched_.has_room_for(event) || (source == Source::kJob && config_.has_listener(event)))
+    return {};
+  return fail(Code::kFull, Reason::kBacklogFull,
+              refused() + "no durable registration matches, and the unmatched events at node " +
+                  config_.name + " have reached their limit; register their receivers, delete " +
+                  "them with `headrace outbox drop '>/unmatched'`, or publish with require=0");
+}
+
+Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, Source source,
                           std::string_view holder) {
+  const bool of_job = source == Source::kJob;
   std::size_t bytes = 0;
   RetainedRows::Changes retains;
   RecentIds::Pending named;
@@ -37,15 +81,9 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
     }
     event.node = config_.self;
     event.time = now.wall;
-    const auto found = registrations_.route(event).to.size();
-    if (found < event.require) {
-      return fail(Code::kNotFound, "the event at " + shown(event.topic) +
-                                       " was not stored: require is " +
-                                       std::to_string(event.require) +
-                                       ", but the number of matching durable registrations is " +
-                                       std::to_string(found));
-    }
-    bytes += found * row.size();
+    const auto& route = registrations_.route(event);
+    if (auto good = check_route(event, route, source); !good) return good;
+    bytes += route.to.size() * row.size();
     if (event.has(EventRow::kRetain)) retains[event.topic] = event;
   }
   if (bytes > limits::kFannedOutBytes) {
@@ -58,14 +96,15 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
 }
 
 Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesView>& rows,
-                                           bool of_job, std::string_view holder) {
-  if (auto good = check(turn, rows, of_job, holder); !good) return fail(good.error());
+                                           Source source, std::string_view holder) {
+  const bool of_job = source == Source::kJob;
+  if (auto good = check(turn, rows, source, holder); !good) return fail(good.error());
   if (conditions_.routes() && unrouted_->pending() > 0) unrouted_->catch_up(turn);
   std::vector<Stored> stored;
   stored.reserve(rows.size());
   for (const auto row : rows) {
     EventRow::set_origin(row_.assign(row), config_.self, turn.wall, seq_ + 1);
-    const auto event = *EventRow::read(row_);
+    auto event = *EventRow::read(row_);
     const auto& route = registrations_.route(event);
     using Known = RecentIds::Known;
     const auto known = of_job ? Known::kNo : ids_.add(lines_.time(turn.mono), event);
@@ -75,7 +114,11 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
     EventRow::set(row_, EventRow::kNamed, false);
     ++seq_;
     turn.batch(Level::kDisk);
-    if (!conditions_.routes() || unrouted_->pending() > 0) {
+    if (of_job && !route.is_matched && event.needs_match() && config_.has_listener(event)) {
+      event.flags |= EventRow::kOptional;
+      EventRow::set(row_, EventRow::kOptional);
+    }
+    if (!conditions_.routes() || unrouted_->pending() > 0 || unmatched_.holds_routing()) {
       unrouted_->append(turn, row_);
     } else {
       unrouted_->fan_out(turn, event, route, row_);

@@ -148,7 +148,6 @@ void ProgressWatch::look_at_destinations() {
              .count = outbox.unrouted,
              .detail = store_->settings.why_incomplete()});
   }
-  store_->relay->unwanted_events().report(node_.turn.mono, waits_);
   auto callbacks = std::exchange(callbacks_, {});
   for (const DestinationInfo& to : outbox.destinations) {
     const bool waits = to.pending > 0 && !to.paused && (outbox.running || to.inbox);

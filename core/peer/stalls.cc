@@ -42,9 +42,6 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
     case Cause::kDiscarded:
       return "Queue " + work.subject + " is suspended. For " + age + ", its jobs at " + node +
              " have been dropped or have run out of time, such as those of topic " + work.topic;
-    case Cause::kUnwanted:
-      return node + " has discarded " + count_of(work.count, "durable event") + " at " +
-             work.subject + " in " + age + ", because no durable registration matches";
     case Cause::kUnreachable:
       return "Worker " + work.subject + " has got no job from " + node + " for " + age;
     case Cause::kScheduleSkips:
@@ -92,8 +89,7 @@ std::optional<Part> stalled_part(Cause cause) {
     case Cause::kHung:
     case Cause::kDeadlock: return Part::kQueue;
     case Cause::kUnsuccessful: return Part::kTopic;
-    case Cause::kDiscarded:
-    case Cause::kUnwanted: return Part::kDiscards;
+    case Cause::kDiscarded: return Part::kDiscards;
     case Cause::kUnreachable: return Part::kWorker;
     case Cause::kScheduleSkips:
     case Cause::kScheduleAhead:

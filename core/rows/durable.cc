@@ -37,13 +37,19 @@ Value to_value(const OutboxInfo& info) {
             of.oldest ? Value(std::chrono::duration<double>(*of.oldest).count()) : Value());
     one.set("attempts", of.attempts).set("dead", of.dead).set("sent", of.sent);
     one.set("dropped", of.dropped).set("unreadable", of.unreadable).set("skipped", of.skipped);
+    one.set("backlog_percent", of.backlog_percent);
     destinations.emplace_back(one.set("diverged", of.diverged).set("lost", of.lost));
   }
+  ParamSet topics;
+  for (const auto& [topic, count] : info.unmatched_topics) topics.set(topic, count);
   return {{"running", info.running},
           {"held", info.held},
           {"unrouted", info.unrouted},
           {"destinations", destinations},
-          {"no_destination", info.no_destination}};
+          {"no_destination", info.no_destination},
+          {"unmatched", info.unmatched},
+          {"unmatched_percent", info.unmatched_percent},
+          {"unmatched_topics", topics}};
 }
 
 Value to_value(const OutboxRow& row) {

@@ -18,9 +18,10 @@ namespace headrace::keys {
 enum class Space : char {
   kCallerOrder = 'M',  // caller, order: see core/job/owner/tables/caller_order.h
   kErrors = 'E',      // job number
-  // A walk of these two must not end in a block of jobs, whose damage would prevent the opening.
+  // A walk of these three must not end in a block of jobs, whose damage would prevent the opening.
   kWorkflowFact = 'X',  // root, kind, scope, run: see core/job/owner/tables/fact_table.h
   kTransferMark = 'Y',  // bucket, owner
+  kUnmatched = 'Z',     // see core/outbox/unmatched.cc
   kTagIndex = 'G',    // block, bucket: see core/job_store/tag_index.h
   kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row

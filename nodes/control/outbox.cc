@@ -105,7 +105,7 @@ Result<std::vector<OutboxRow>> control::outbox_rows(const Line& ask, const NodeI
 }
 
 Result<std::uint64_t> control::ask_outbox_change(const Line& ask, call::ChangeOutbox change) {
-  change.destination = fit_text(change.destination, limits::kTopicBytes);
+  change.destination = fit_text(change.destination, call::kDestinationBytes);
   return ask(std::move(change)).map([](const Bytes& body) { return wire::Reader(body).u64(); });
 }
 

@@ -152,16 +152,16 @@ Result<Committed> Transaction::commit(Millis timeout) {
   return control::commit(*this, target ? target->deadline_for(timeout) : Deadline());
 }
 
-Result<Committed> control::commit(Transaction& all, Deadline deadline) {
+Result<Committed> control::commit(Transaction& all, Deadline deadline, bool keeps_unmatched) {
   all.ended_ = true;
   all.detach();
   if (!all.good_) return fail(all.good_.error());
   if (all.committed_ || all.items_.empty()) return all.committed_.value_or(Committed{});
   const auto target = all.target_.lock();
   if (!target) return fail(Code::kClosed, "the node is closed");
-  auto done =
-      ask(*target, call::Transact{std::exchange(all.repeat_, true), Level::kDisk, all.items_},
-          deadline);
+  call::Transact call{std::exchange(all.repeat_, true), Level::kDisk, all.items_};
+  call.keeps_unmatched = keeps_unmatched;
+  auto done = ask(*target, std::move(call), deadline);
   if (done) {
     all.committed_ = *done;
     Bytes().swap(all.items_);

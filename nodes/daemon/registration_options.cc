@@ -32,6 +32,7 @@ DurableOptions take_durability(KeyValues& settings) {
   options.max_attempts = static_cast<unsigned>(settings.number("attempts", kUnlimited, 1, kUnlimited));
   options.backoff = settings.seconds("backoff", options.backoff, Millis{1}, options.max_backoff);
   options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
+  options.drop_oldest = settings.flag("drop-oldest", options.drop_oldest);
   return options;
 }
 

@@ -22,7 +22,7 @@ Result<void> Relays::add(KeyValues settings) {
   options.lease =
       settings.seconds("lease", options.lease, database::kLeastLease, database::kMostLease);
   options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
-  const auto unwanted = database::parse_no_destination(settings.text("no-destination", "drop"));
+  const auto unwanted = database::parse_no_destination(settings.text("no-destination", "keep"));
   if (!unwanted) settings.refuse(unwanted.error().message);
   const auto order = database::parse_order(settings.text("order", "table"));
   if (!order) settings.refuse(order.error().message);

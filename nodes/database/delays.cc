@@ -39,7 +39,7 @@ void Delays::select(std::vector<Row>& rows, const Destinations& destinations) {
     if (const auto other = std::ranges::find_if(names, waits); other == names.end()) {
       rows.push_back(std::move(row));
     } else if (names.size() > 1) {
-      stop(names, row.key.seq, {Code::kFull, "a workflow among them also needs " + *other});
+      stop(names, row.key.seq, {Code::kFull, "one of them must also wait for " + *other});
     }
   }
 }

@@ -1,4 +1,4 @@
-// Delays: where a relay with RelayOrder::kDestination reads next, while destinations refuse rows.
+// Delays: where a relay reads next, while destinations refuse rows.
 //
 // Each destination has a position in the table, below which it has no pending row. A delayed
 // destination has a position of its own, and all others share one. A scan reads one batch from one

@@ -51,8 +51,7 @@ Delivery::Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog,
 // A retained event is kept in any case, and a row's own `require` takes precedence.
 bool Delivery::needs_destination(const Row& row) const {
   const auto* event = event_of(row);
-  return options_.no_destination != NoDestination::kDrop && event != nullptr &&
-         event->require == 0 && !event->retain;
+  return event != nullptr && !event->require && !event->retain;
 }
 
 Result<void> Delivery::deliver(std::span<const Row> rows, RowOutcomes& verdicts) {
@@ -124,9 +123,9 @@ Result<Committed> Delivery::store(std::span<const Row> rows) {
   auto all = node_.transaction();
   if (!all) return fail(all.error());
   for (const Row& row : rows) {  // commit() reports the errors of these calls.
-    if (needs_destination(row)) {
+    if (options_.no_destination == NoDestination::kDrop && needs_destination(row)) {
       DurableEvent event = *event_of(row);
-      event.require = 1;
+      event.require = 0;
       static_cast<void>(all->publish(event));
     } else if (const auto* event = event_of(row)) {
       static_cast<void>(all->publish(*event));
@@ -137,7 +136,8 @@ Result<Committed> Delivery::store(std::span<const Row> rows) {
     }
   }
   return watchdog_.watch("its node to store a batch", -1, [&] {
-    return control::commit(*all, runtime::transfer_deadline(options_.lease / 2));
+    return control::commit(*all, runtime::transfer_deadline(options_.lease / 2),
+                           options_.no_destination == NoDestination::kKeep);
   });
 }
 
@@ -150,11 +150,7 @@ void Delivery::judge(std::span<const Row> rows, const Committed& committed, RowO
       verdicts.dead.push_back({row.key, printable(row.item.error().message)});
     } else if (const auto* event = event_of(row)) {
       const Stored& stored = committed.events.at(events++);
-      if (stored.repeated) {
-        count(repeated_, *event);
-      } else if (stored.routed && stored.destinations == 0 && !event->retain) {
-        count(unwanted_, *event);
-      }
+      if (stored.repeated) count(repeated_, *event);
       verdicts.sent.push_back(row.key);
     } else if (const JobId id = committed.jobs.at(jobs++); id != job_of(row)->id) {
       verdicts.duplicates.push_back({row.key, id.hex()});
@@ -172,9 +168,6 @@ void Delivery::report(bool finally) {
                             shown(tally.first_topic) + ") " + why);
     tally = {.report_at = now + kReportEvery};
   };
-  tell(unwanted_, LogCode::warning("relay.no_destination"),
-       "had no durable registration and reached no durable subscriber. To keep such rows, set the "
-       "relay's option no_destination to wait or dead");
   tell(repeated_, LogCode::info("relay.events_repeated"),
        "had been stored within the last ten minutes, so the node did not store a second copy. To "
        "send an event again, give its row a new id");

@@ -41,7 +41,7 @@ class Delivery final {
   Watchdog& watchdog_;
   const std::stop_token stop_;
   const MonoTime began_;
-  Tally unwanted_, repeated_;
+  Tally repeated_;
 };
 
 }  // namespace headrace::database

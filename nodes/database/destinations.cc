@@ -1,9 +1,51 @@
 #include "nodes/database/destinations.h"
 
+#include <algorithm>
+
+#include "headrace/outbox.h"
+
 namespace headrace::database {
+namespace {
+
+constexpr Millis kReadEvery{1'000}, kReadTimeout{3'000};
+
+// A registration also receives the events below its topic.
+bool covers(const TopicPattern& pattern, std::string_view topic) {
+  while (!pattern.matches(topic)) {
+    const auto dot = topic.rfind('.');
+    if (dot == std::string_view::npos || pattern.form() != TopicPattern::Form::kTopic) return false;
+    topic = topic.substr(0, dot);
+  }
+  return true;
+}
+
+}  // namespace
 
 Result<bool> Destinations::refresh(Node& node, MonoTime now) {
-  constexpr Millis kReadEvery{1'000}, kReadTimeout{3'000};
+  const auto changed = refresh_backlogs(node, now);
+  if (!changed || order_ == RelayOrder::kTable) return changed;
+  return refresh_queues(node, now).map([&](bool other_queues) { return other_queues || *changed; });
+}
+
+Result<bool> Destinations::refresh_backlogs(Node& node, MonoTime now) {
+  constexpr unsigned kFull = 100;
+  if (backlogs_.is_hidden || now < backlogs_.read_at) return false;
+  const auto info = node.outbox().info();
+  if (!info && info.error().code != Code::kForbidden) return fail(info.error());
+  if (!info) return backlogs_.is_hidden = true;
+  backlogs_.read_at = now + kReadEvery;
+  const auto before = std::pair(backlogs_.full, backlogs_.matched);
+  if (backlogs_.matched || info->unmatched_percent == kFull) backlogs_.matched.emplace();
+  for (const DestinationInfo& to : info->destinations) {
+    const auto pattern = TopicPattern::parse(to.topic);
+    if (!pattern) continue;  // The registration was removed.
+    if (backlogs_.matched) backlogs_.matched->insert(*pattern);
+    if (to.backlog_percent == kFull) backlogs_.full.insert_or_assign(to.label(), *pattern);
+  }
+  return before != std::pair(backlogs_.full, backlogs_.matched);
+}
+
+Result<bool> Destinations::refresh_queues(Node& node, MonoTime now) {
   if (now < read_at_) return false;
   std::vector<job::QueueSpec> queues;
   job::TaskTable tasks;
@@ -39,8 +81,26 @@ std::string Destinations::queue_of(const JobSpec& job) const {
   return "queue " + queues_->of(job.topic, task ? task->queue : "").name;
 }
 
+std::set<std::string> Destinations::backlogs_of(const DurableEvent& event) const {
+  if (backlogs_.is_hidden) return {"events"};
+  const auto is_covered = [&](const TopicPattern& by) { return covers(by, event.topic); };
+  if (backlogs_.matched && std::ranges::none_of(*backlogs_.matched, is_covered))
+    return {"unmatched events"};
+  std::set<std::string> names;
+  for (const auto& [label, pattern] : backlogs_.full) {
+    if (is_covered(pattern)) names.insert("registration " + label);
+  }
+  return names;
+}
+
 std::set<std::string> Destinations::of(const Row& row) const {
-  if (row.item && std::holds_alternative<DurableEvent>(*row.item)) return {"events"};
+  if (!row.item) return {};
+  const auto* event = std::get_if<DurableEvent>(&*row.item);
+  if (event != nullptr) {
+    if (auto names = backlogs_of(*event); !names.empty()) return names;
+  }
+  if (order_ == RelayOrder::kTable) return {"the table"};
+  if (event != nullptr) return {"events"};
   std::set<std::string> names;
   for (const JobSpec* job : jobs_of(row)) names.insert(queue_of(*job));
   return names;

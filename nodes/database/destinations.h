@@ -1,24 +1,48 @@
-// Destinations: finds the destinations of a row, by a copy of the cluster's queues. One thread.
+// Destinations: finds the destinations of a row, by a copy of the cluster's queues and of the
+// durable registrations whose backlogs are full. One thread.
+//
+// Each such registration is a destination, so that its events keep their order across topics. With
+// RelayOrder::kTable, all other rows are one destination.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "core/queue/queue_table.h"
+#include "headrace/database.h"
 #include "headrace/node.h"
+#include "headrace/topic.h"
 #include "nodes/database/row.h"
 
 namespace headrace::database {
 
 class Destinations final {
  public:
-  // Reads the queues again, at most once a second. Blocks. True: rows may have other destinations.
+  explicit Destinations(RelayOrder order) : order_(order) {}
+
+  // A full backlog remains a destination until this call, because its rows have to catch up.
+  void forget_backlogs() { backlogs_ = {}; }
+  // Reads the node's state again, at most once a second. Blocks. True: rows may have other destinations.
   Result<bool> refresh(Node& node, MonoTime now);
   // Returns names for messages, such as "queue reports". An invalid row has no destination.
   std::set<std::string> of(const Row& row) const;
 
  private:
-  std::string queue_of(const JobSpec& job) const;
+  struct Backlogs {
+    std::map<std::string, TopicPattern> full{};  // By the label of the registration.
+    // Set if the unmatched events are at their limit, to the topics of all registrations.
+    std::optional<std::set<TopicPattern>> matched{};
+    bool is_hidden = false;  // The node's role may not read the backlogs.
+    MonoTime read_at{};
+  };
 
+  Result<bool> refresh_queues(Node& node, MonoTime now);
+  Result<bool> refresh_backlogs(Node& node, MonoTime now);
+  std::string queue_of(const JobSpec& job) const;
+  std::set<std::string> backlogs_of(const DurableEvent& event) const;
+
+  const RelayOrder order_;
+  Backlogs backlogs_;
   job::QueueTablePtr queues_;  // Null if the node's role may not read the queues.
   Value::Array routes_;        // The options that decide the queue of a job.
   MonoTime read_at_{};

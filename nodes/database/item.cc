@@ -51,7 +51,7 @@ Result<void> read(const Value& given, Headers& to) {
 Result<void> set_option(DurableEvent& event, const std::string& name, const Value& given) {
   if (name == "headers") return read(given, event.headers);
   if (name == "retain") return read(given, event.retain);
-  if (name == "require") return read(given, event.require);
+  if (name == "require") return read(given, event.require.emplace());
   return fail(Code::kInvalid, "an event has no such option");
 }
 

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "core/base/metric_list.h"
+#include "core/base/reason.h"
 #include "core/base/text.h"
 #include "core/base/timers/shutdown.h"
 #include "core/base/utf8.h"
@@ -104,6 +105,7 @@ class Relay final {
   Result<void> deliver(const Batch& batch, Result<void>& taken,
                        const std::function<Result<void>()>& meanwhile = {});
   bool delays_only_destination(const Error& error) const {
+    if (error.reason == Reason::kBacklogFull) return true;
     return options_.order == RelayOrder::kDestination &&
            (error.code == Code::kFull || error.code == Code::kNotFound);
   }
@@ -161,7 +163,7 @@ class Relay final {
   bool flowing_ = false;          // The last pass relayed rows, so the next one expects more.
   std::optional<Delays> delays_;  // Set from a refusal until all destinations have caught up.
   std::optional<Horizon> horizon_;  // Unset if the positions in delays_ are not valid.
-  Destinations destinations_;
+  Destinations destinations_{options_.order};
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // The lease holder that was logged last.
   std::optional<MonoTime> refused_since_;  // The node has accepted no row since then.
@@ -425,6 +427,7 @@ Result<void> Relay::relay(Batch& batch) {
   if (auto marked = batch.more ? mark() : mark_if_due(); !marked) return marked;
   if (!taken && delays_only_destination(taken.error())) {
     delays_.emplace();
+    destinations_.forget_backlogs();
     horizon_.reset();
     return {};
   }
@@ -542,10 +545,11 @@ bool Relay::gives_way() {
 
 Result<NoDestination> parse_no_destination(std::string_view text) {
   const auto name = plain_name(text);
+  if (name == "keep") return NoDestination::kKeep;
   if (name == "drop") return NoDestination::kDrop;
   if (name == "wait") return NoDestination::kWait;
   if (name == "dead") return NoDestination::kDead;
-  return fail(Code::kInvalid, "give drop, wait or dead, not " + shown(text));
+  return fail(Code::kInvalid, "give keep, drop, wait or dead, not " + shown(text));
 }
 
 Result<RelayOrder> parse_order(std::string_view text) {

@@ -26,7 +26,7 @@ struct RelayOptions {
   std::size_t batch = 1'000;  // In rows. Several rows together stay within limits::kCommitBytes.
   Millis lease{10'000};  // Another relay takes over if the holder relays nothing for this long.
   Millis keep_sent{0};   // How long relayed rows stay in the table as SENT.
-  NoDestination no_destination = NoDestination::kDrop;
+  NoDestination no_destination = NoDestination::kKeep;
   RelayOrder order = RelayOrder::kTable;
   Log note = [](LogCode, const std::string&) {};
   bool create_queues = false;  // Creates a job's unknown queue, instead of marking the row DEAD.

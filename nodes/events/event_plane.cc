@@ -250,6 +250,11 @@ void EventPlane::on_stored(const EventRow& event, std::optional<unsigned> depth)
   leave(lock);
 }
 
+bool EventPlane::has_listener(const EventRow& event) {
+  const Lock lock(mutex_);
+  return !closed_ && machine_.match_count(event.topic, {0, event.has(EventRow::kLocal)}) > 0;
+}
+
 std::size_t EventPlane::match_count(std::string_view topic) {
   const Lock lock(mutex_);
   return machine_.match_count(topic);

@@ -175,6 +175,7 @@ class EventPlane final : public EventPort {
                const std::shared_ptr<const void>& frame) override;
   void held_up(Nanos duration, MonoTime now) override;
   void on_stored(const EventRow& event, std::optional<unsigned> depth) override;
+  bool has_listener(const EventRow& event) override;
   EventCounts event_totals() const override;
   void count_links(call::LinkTotals& links) const override;
   void begin_activity_period() override;

@@ -51,7 +51,8 @@ TEST_CASE("rows meet every fate in the durable scenarios", "[durable]") {
   expect_seen("durable",
               {"acknowledged at a repeat", "closed windows", "commits lost", "DEAD by crashes",
                "DEAD in inboxes", "DEAD in streams", "handled again", "outputs stored",
-               "outputs void", "retried in inboxes", "retried in streams", "unrouted"});
+               "outputs void", "retried in inboxes", "retried in streams", "unrouted",
+               "kept unmatched", "released unmatched"});
   expect_seen("durable-restore", {"diverged", "dropped", "expired", "lost"});
 }
 

@@ -42,7 +42,7 @@ TEST_CASE("Asio's handlers run on their executor, which waits for them") {
   asio::async_result(job, std::chrono::hours::max(), count());
   asio::async_add_many(node, {spec("work")}, count());
   asio::async_add_workflow(client, Workflow{spec("work")}, count());
-  asio::async_publish_durable(node, {"paid"}, count());
+  asio::async_publish_durable(node, {.topic = "paid", .require = 0}, count());
   asio::async_request(client, "echo", {}, count());
   asio::async_add(node, spec("no..topic"), count());
   CHECK(successes + failures == 0);

@@ -67,8 +67,9 @@ TEST_CASE("Each call that never blocks completes once, with what its blocking fo
     const auto root = completed<JobHandle>(
         [&](const auto& done) { return jobs.try_add_workflow(workflow, done); });
     CHECK(must(must(root).result(kLong)) == Value(7));
-    CHECK(completed<Stored>(
-        [&](const auto& done) { return host.try_publish_durable({"paid"}, done); }));
+    CHECK(completed<Stored>([&](const auto& done) {
+      return host.try_publish_durable({.topic = "paid", .require = 0}, done);
+    }));
     const ParamSet params{{"n", 1}};
     const auto reply = completed<Reply>(
         [&](const auto& done) { return host.request_async("echo", params, {}, done, kLong); });
@@ -152,7 +153,7 @@ TEST_CASE("A callback adds without blocking, also during the drain, and gets kFu
   const auto done = [&](const auto& result) { stored += result ? 1U : 0U; };
   const auto registration = must(node.on("order", [&](const Event&) {
     CHECK(node.jobs().add_async(spec("invoice"), done));
-    CHECK(node.publish_durable_async({"paid"}, done));
+    CHECK(node.publish_durable_async({.topic = "paid", .require = 0}, done));
     while (job.try_info([&](const auto&) { ++ended; })) ++begun;
     CHECK(node.jobs().try_add(spec("invoice"), done).error().code == Code::kFull);
     CHECK(node.jobs().add_async(spec("invoice"), done).error().code == Code::kFull);

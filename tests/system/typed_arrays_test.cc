@@ -182,7 +182,9 @@ TEST_CASE("typed: large arrays travel in the payload, which a subscriber shares"
   must(node.wait_listener("t.frame", kLong));
   must(kFrames.publish(node, sent, kLong));
   must(kFrames.publish(client, sent, kLong));
-  must(node.publish_durable(kFrames.durable(sent)));
+  auto stored = kFrames.durable(sent);
+  stored.require = 0;
+  must(node.publish_durable(stored));
   for (int count = 0; count != 3; ++count) {
     const auto event = must(events.next(kLong)).value();
     auto got = must(kFrames.decode(event));

@@ -161,7 +161,9 @@ TEST_CASE("typed: selectors read described events from nodes, clients and the ou
   for (const int scale : {3, 4, 5}) must(kPictures.publish(node, {.scale = scale}));
   must(kPictures.try_publish(node, {.scale = 6}, {.headers = {{"a", "b"}}}));
   must(kPictures.publish(client, {.scale = 7}));
-  must(node.publish_durable(kPictures.durable({.scale = 8})));
+  auto stored = kPictures.durable({.scale = 8});
+  stored.require = 0;
+  must(node.publish_durable(stored));
   for (int scale = 4; scale <= 8; ++scale) {
     const auto event = must(events.next(kLong)).value();
     CHECK(must(kPictures.decode(event)).scale == scale);

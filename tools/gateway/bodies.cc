@@ -68,13 +68,14 @@ DurableEvent read_message(Fields& fields) {
 EventBody read_event(Fields& fields, bool durable_by_default) {
   EventBody body{read_message(fields), fields.flag("durable").value_or(durable_by_default)};
   body.event.retain = fields.flag("retain").value_or(false);
-  body.event.require = static_cast<unsigned>(fields.number("require", 0, UINT16_MAX).value_or(0));
+  if (const auto require = fields.number("require", 0, UINT16_MAX))
+    body.event.require = static_cast<unsigned>(*require);
   body.event.id = fields.read("id", [](const Value& value) {
     return Fields::to_text(value).and_then(parse_job_id).map([](const JobId& id) {
       return EventId{id.bytes};
     });
   });
-  if (!body.is_durable && (body.event.id || body.event.require > 0))
+  if (!body.is_durable && (body.event.id || body.event.require > 0U))
     fields.refuse("durable", {Code::kInvalid, "only a durable event can have 'id' or 'require'"});
   return body;
 }

@@ -118,6 +118,7 @@ DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,
     } else if (name == "retain" || name == "local") {
       (name == "local" ? event.local : event.retain) = py::bool_(value);
     } else if (name == "require") {
+      if (value.is_none()) continue;
       event.require = static_cast<unsigned>(to_int(value, "require", 0, INT32_MAX));
     } else if (name == "level") {
       event.level = take(parse_level(to_text(value, "level")));
@@ -157,9 +158,10 @@ void set_durable(OnOptions& options, const py::object& durable) {
     const py::object given = durable.attr(name);
     return given.is_none() ? kUnlimited : static_cast<unsigned>(to_int(given, name, 0, INT32_MAX));
   };
-  options.durability = {time("expires"),  number("disk_percent"), number("max_attempts"),
-                        time("backoff"),  time("max_backoff"),    py::bool_(durable.attr("freeze")),
-                        time("keep_sent")};
+  options.durability = {time("expires"),        number("disk_percent"),
+                        number("max_attempts"), time("backoff"),
+                        time("max_backoff"),    py::bool_(durable.attr("freeze")),
+                        time("keep_sent"),      py::bool_(durable.attr("drop_oldest"))};
 }
 
 py::object begin_transaction(std::shared_ptr<Host> host) {

@@ -52,7 +52,7 @@ class ChannelPublishOptions(TypedDict, total=False):
 class ChannelDurableOptions(ChannelPublishOptions, total=False):
     """The further options of `Channel.publish_durable()`, as for `Node.publish()`."""
 
-    require: int
+    require: int | None
     level: Literal["disk", "os"] | None
     id: str | None
 

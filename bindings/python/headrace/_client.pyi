@@ -97,7 +97,7 @@ class Client:
         retain: bool = False,
         local: Literal[False] = False,
         durable: Literal[False] = False,
-        require: Literal[0] = 0,
+        require: Literal[0] | None = None,
         level: None = None,
         id: None = None,
     ) -> Published:
@@ -118,7 +118,7 @@ class Client:
         local: Literal[False] = False,
         *,
         durable: Literal[True],
-        require: int = 0,
+        require: int | None = None,
         level: Literal["disk", "os"] | None = None,
         id: str | None = None,
     ) -> Stored: ...

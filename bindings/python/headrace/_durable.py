@@ -6,7 +6,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextvars import ContextVar
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
@@ -27,12 +27,12 @@ class Durable:
 
     name: str
     _: KW_ONLY
-    expires: Seconds | None = 30 * 86_400
+    expires: Seconds | None = None
     """While the node is offline or has no callback, events older than this are dropped."""
     disk_percent: int = 25
-    """While the node is offline or has no callback, its events may fill this share of a disk.
+    """The limit of the backlog on each node, as a share of its disk.
 
-    Beyond that, the oldest events are dropped.
+    At the limit, a publish that matches the registration raises `Full`.
     """
     max_attempts: int | None = 10
     """An event becomes `DEAD` (a dead letter) after this many failed attempts."""
@@ -44,17 +44,26 @@ class Durable:
     """Pauses delivery after a `DEAD` event, until `Outbox.resume()`."""
     keep_sent: Seconds | None = 0
     """How long delivered events stay visible as `SENT`, and can be replayed."""
+    drop_oldest: bool = False
+    """Drops the oldest events at `disk_percent`, instead of refusing new events.
+
+    Events are dropped only while the node is offline or has no callback.
+    """
 
 
 class EventOptions(TypedDict, total=False):
-    """The options of an event in a transaction or a job handler, as for `Node.publish()`."""
+    """The options of an event in a transaction or a job handler, as for `Node.publish()`.
+
+    Unless `require` is given, a handler's event that has no receiver is kept until a durable
+    registration matches.
+    """
 
     durable: bool
     """Must be `True` if given."""
     headers: dict[str, str] | None
     retain: bool
     local: bool
-    require: int
+    require: int | None
     id: str | None
 
 
@@ -132,6 +141,8 @@ class DestinationInfo:
     """How often one end was found to be restored from an older copy."""
     lost: int
     """The number of delivered entries that such a restore lost."""
+    backlog_percent: int = 0
+    """For a stream, how much of its limit the backlog takes. At 100, events are refused."""
 
 
 @dataclass(frozen=True)
@@ -146,7 +157,13 @@ class OutboxInfo:
     """The number of events that wait until the node knows the durable registrations."""
     destinations: list[DestinationInfo]
     no_destination: int = 0
-    """The number of events that were not kept because no durable registration matched."""
+    """The number of events that matched no durable registration and did not need one."""
+    unmatched: int = 0
+    """The number of events that are kept until a durable registration matches."""
+    unmatched_percent: int = 0
+    """How much of their limit the unmatched events take. At 100, further ones are refused."""
+    unmatched_topics: dict[str, int] = field(default_factory=dict)
+    """The number of unmatched events of each topic, for up to 100 topics."""
 
 
 @dataclass(frozen=True)

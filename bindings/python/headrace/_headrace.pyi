@@ -457,7 +457,7 @@ class Node:
         retain: bool = False,
         local: bool = False,
         durable: Literal[False] = False,
-        require: Literal[0] = 0,
+        require: Literal[0] | None = None,
         level: None = None,
         id: None = None,
     ) -> Published:
@@ -465,7 +465,7 @@ class Node:
 
         By default the event is best effort, and the call returns `Published`. Events of one topic
         keep their order. With `durable=True`, the call returns `Stored` when the event is stored
-        for each matching durable registration. If there is none, the event is not kept.
+        for each matching durable registration.
 
         Args:
             payload: Up to 64 MiB, or 16 MiB for a durable event.
@@ -475,12 +475,15 @@ class Node:
             retain: Keeps the event as the last one of its topic, for `latest` registrations, in
                 memory unless it is durable. An event without parameters and payload clears it.
             local: Delivers only to this program's registrations.
-            require: The minimum number of durable registrations.
+            require: The minimum number of durable registrations that get the event. By default,
+                one must match the topic of an unretained event. With 0, an event that matches none
+                is accepted and not kept.
             level: The durability level of a durable event, `"disk"` by default.
             id: The ID of a durable event. Publishing it again within ten minutes has no effect.
 
         Raises:
-            NotFound: Fewer than `require` durable registrations match, so nothing was stored.
+            NotFound: No durable registration matches, or fewer than `require`. Nothing was stored.
+            Full: The disk, or the backlog of a matching durable registration, is full.
             OutcomeUnknown: The durable event may be stored. Publish it again with the error's `id`.
         """
 
@@ -496,7 +499,7 @@ class Node:
         local: bool = False,
         *,
         durable: Literal[True],
-        require: int = 0,
+        require: int | None = None,
         level: Literal["disk", "os"] | None = None,
         id: str | None = None,
     ) -> Stored: ...
@@ -518,7 +521,7 @@ class Node:
         batch: int = 1000,
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
-        no_destination: Literal["drop", "wait", "dead"] = "drop",
+        no_destination: Literal["keep", "drop", "wait", "dead"] = "keep",
         order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> Relay:

@@ -43,7 +43,11 @@ class Outbox:
         """Deletes `DEAD` entries and returns their number."""
 
     def drop(self, destination: str) -> int:
-        """Deletes the pending entries, undelivered, and returns their number."""
+        """Deletes the pending entries, undelivered, and returns their number.
+
+        `"TOPIC/unmatched"` names the events that are kept until a durable registration matches.
+        `TOPIC` may be a pattern.
+        """
 
     def forward(self, source: str, target: str) -> int:
         """Moves the pending entries of one stream to another, in order, and returns their number.

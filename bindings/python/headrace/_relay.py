@@ -37,8 +37,9 @@ class Relay:
         batch: The most rows in one transaction of the node.
         lease: A standby relay takes over when the active relay has been gone for this long.
         keep_sent: How long a relayed row stays in the table as `SENT`.
-        no_destination: What happens to an event that matches no durable registration. `"drop"`
-            loses it, `"dead"` marks its row `DEAD`, and `"wait"` holds it and all later rows.
+        no_destination: What happens to an event that matches no durable registration. With
+            `"keep"`, the node keeps it until one matches. `"drop"` loses it, `"dead"` marks its row
+            `DEAD`, and `"wait"` holds it and all later rows.
         order: With `"table"`, a row that must wait delays all later rows. With `"destination"`, it
             delays only the later rows of its own queues, or only the later events.
         password_file: A file that holds the password for a PostgreSQL URL in `connect`. The relay
@@ -54,7 +55,7 @@ class Relay:
         batch: int = 1000,
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
-        no_destination: Literal["drop", "wait", "dead"] = "drop",
+        no_destination: Literal["keep", "drop", "wait", "dead"] = "keep",
         order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> None:

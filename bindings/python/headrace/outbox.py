@@ -56,7 +56,7 @@ __all__ = [
     "schema",
 ]
 
-_KEEP_IDS = 60 * 86_400  # twice as long as events wait by default
+_KEEP_IDS = 60 * 86_400
 _native: Any = _headrace
 
 
@@ -97,7 +97,7 @@ def publish(
     *,
     headers: dict[str, str] | None = None,
     retain: bool = False,
-    require: int = 0,
+    require: int | None = None,
     id: str | None = None,
     table: str = TABLE,
     level: Level = "disk",
@@ -107,6 +107,7 @@ def publish(
     """Publishes a durable event if the connection's transaction commits, and returns its ID.
 
     The options are those of `Node.publish()`, but the event must be durable and cannot be `local`.
+    If no durable registration matches, the relay's node keeps the event, unless `require` is given.
     """
     row = _event(topic, params, payload, headers, retain, require, id, level, durable, local)
     return run(connection, partial(steps.insert, table, row))
@@ -178,7 +179,7 @@ async def apublish(
     *,
     headers: dict[str, str] | None = None,
     retain: bool = False,
-    require: int = 0,
+    require: int | None = None,
     id: str | None = None,
     table: str = TABLE,
     level: Level = "disk",
@@ -235,7 +236,7 @@ def _event(
     payload: Payload,
     headers: dict[str, str] | None,
     retain: bool,
-    require: int,
+    require: int | None,
     id: str | None,
     level: Level,
     durable: bool,
@@ -245,7 +246,7 @@ def _event(
         raise Invalid("durable: an outbox holds durable events only. Use node.publish()")
     if local:
         raise Invalid("local: an outbox event cannot be local, because any node may relay its row")
-    options = {"headers": headers, "retain": bool(retain) or None, "require": require or None}
+    options = {"headers": headers, "retain": bool(retain) or None, "require": require}
     return make_row("event", topic, params, payload, {**options, "id": id, "level": level})
 
 

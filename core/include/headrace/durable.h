@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,9 +21,11 @@ struct DurableEvent {
   ParamSet params{};
   Bytes payload{};  // At most 16 MiB (limits::kDurablePayloadBytes).
   Headers headers{};
-  // If fewer durable registrations match, store nothing and fail with kNotFound. With 0, an event
-  // that matches no durable registration is accepted but not kept.
-  unsigned require = 0;
+  // If fewer durable registrations get the event, store nothing and fail with kNotFound. With 0, an
+  // event that matches none is accepted and not kept. If unset, an unretained event must match one,
+  // whose filter may still reject it. The unmatched event of a handler, a schedule or an outbox
+  // table is then kept until a registration matches, because no caller can be told.
+  std::optional<unsigned> require{};
   bool retain = false;  // Keep the event as the last value of its topic, even across restarts.
   bool local = false;   // Deliver only to this node's registrations. Excludes `retain`.
   // kDisk or kOs. With kOs the call returns before the sync, but delivery still waits for the sync.
@@ -56,14 +59,18 @@ struct Committed {
 // The options of a durable registration. They apply to its inbox, and to its delivery streams on
 // all publishers.
 struct DurableOptions {
-  // While the registration's node is offline or has no callback, rows older than `expires` are
-  // dropped. The oldest rows are also dropped if the rows exceed `disk_percent` of the file system.
-  Millis expires = std::chrono::hours{24 * 30};
+  // While the registration's node is offline or has no callback, older rows are dropped.
+  Millis expires = Millis::max();
+  // The limit of the backlog on each node, as a share of the file system. At the limit, a publish
+  // that matches the registration fails with kFull.
   unsigned disk_percent = 25;
   unsigned max_attempts = 10;  // After this many failures a row is DEAD. May be kUnlimited.
   Millis backoff{1000}, max_backoff{60'000};  // Retry delay. It doubles up to `max_backoff`.
   bool freeze = false;  // Pause delivery when a row becomes DEAD, until Outbox::resume().
   Millis keep_sent{0};  // How long delivered rows remain visible as SENT.
+  // Refuse no event at `disk_percent`. Drop the oldest rows instead, while the registration's node
+  // is offline or has no callback.
+  bool drop_oldest = false;
 
   bool operator==(const DurableOptions&) const = default;
 };
@@ -88,6 +95,9 @@ struct DestinationInfo {
   std::uint64_t skipped = 0;   // For an inbox: rows that were dropped or DEAD at their publishers.
   std::uint64_t diverged = 0;  // How often one end turned out to be restored from an older copy.
   std::uint64_t lost = 0;      // Rows that were sent, but are missing at a restored destination.
+  // For a stream: how much of its limit the registration's backlog takes on this node, including
+  // an inbox. At 100, events are refused. Always 0 with DurableOptions::drop_oldest.
+  unsigned backlog_percent = 0;
 
   // The name of this destination for the functions of Outbox.
   std::string label() const { return name + (inbox ? "/inbox" : "@" + node_name); }
@@ -99,8 +109,12 @@ struct OutboxInfo {
   bool held = false;           // Delivery is on hold, because the data directory may be a copy.
   std::uint64_t unrouted = 0;  // Events that wait until the node knows the durable registrations.
   std::vector<DestinationInfo> destinations{};
-  // All events ever published here that were not kept, because no durable registration matched.
+  // All events ever published here that matched no durable registration and did not need one.
   std::uint64_t no_destination = 0;
+  // Events that are kept until a registration matches. Outbox::drop("TOPIC/unmatched") deletes them.
+  std::uint64_t unmatched = 0;
+  unsigned unmatched_percent = 0;  // How much of their limit they take. At 100, more are refused.
+  std::map<std::string, std::uint64_t> unmatched_topics{};  // Their counts, for up to 100 topics.
 };
 
 // A row waits for delivery, has been delivered, or has no attempts left (a dead letter).

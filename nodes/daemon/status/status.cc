@@ -161,7 +161,7 @@ std::vector<QueueStatus> queues_of(const Survey& survey) {
 void count_durable_events(const Survey& survey, Status& status) {
   std::set<std::string> tables;
   for (const SurveyedNode& node : survey.nodes) {
-    status.durable_pending += node.outbox.unrouted;
+    status.durable_pending += node.outbox.unrouted + node.outbox.unmatched;
     for (const DestinationInfo& destination : node.outbox.destinations) {
       status.durable_pending += destination.pending;
       status.durable_dead += destination.dead;

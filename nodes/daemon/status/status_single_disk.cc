@@ -80,7 +80,7 @@ class SingleDiskFinder final : Finder {
       for (const QueueInfo& queue : *node->queues) jobs += unfinished_in(queue.figures);
     }
     if (node != nullptr) {
-      events = node->outbox.unrouted;
+      events = node->outbox.unrouted + node->outbox.unmatched;
       // An inbox belongs to its receiver, and no command moves it.
       for (const DestinationInfo& destination : node->outbox.destinations)
         events += destination.inbox ? 0 : destination.pending + destination.dead;

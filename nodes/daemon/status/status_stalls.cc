@@ -102,13 +102,8 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
       return trouble("jobs.failing", false, work.subject,
                      {work.job.is_zero() ? show_queue : show_job});
     case Part::kDiscards:
-      if (work.cause == StallCause::kDiscarded) {
-        return trouble("work.discarded", false, work.subject,
-                       {{"To continue", command("queue resume " + word)}});
-      }
       return trouble("work.discarded", false, work.subject,
-                     {{"To compare the topics of the durable registrations",
-                       command_at(member, "outbox list")}});
+                     {{"To continue", command("queue resume " + word)}});
     case Part::kQueue:
       if (work.job.is_zero()) return trouble("queue.stalled", true, work.subject, {show_queue});
       if (work.cause == StallCause::kHung) {

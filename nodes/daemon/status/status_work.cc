@@ -30,12 +30,15 @@ class WorkChecker final : Finder {
     }
     for (const SurveyedNode& node : survey_.nodes) {
       for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
+      check_unmatched(node);
     }
     return std::move(found_);
   }
 
  private:
   using Work = call::WaitingWork;
+
+  static constexpr unsigned kHalfFull = 50, kFull = 100;  // Percent of a backlog's limit.
 
   // The waits that have lasted for the limit by the node's clocks. Nothing if the age of the work
   // must decide, because the node has not reported, or the limit is finer than its clocks.
@@ -253,6 +256,43 @@ class WorkChecker final : Finder {
     }
   }
 
+  void check_unmatched(const SurveyedNode& node) {
+    constexpr std::size_t kNamedTopics = 5;
+    const OutboxInfo& outbox = node.outbox;
+    const auto discard = [&](const std::string& topic) {
+      return command_at(node.member, "outbox drop " + shell_word(topic + "/unmatched"));
+    };
+    std::uint64_t others = outbox.unmatched;
+    for (std::size_t named = 0; const auto& [topic, count] : outbox.unmatched_topics) {
+      if (named++ == kNamedTopics) break;
+      others -= std::min(others, count);
+      add("durable.unmatched", kWarning, topic,
+          node.member.name + " keeps " + count_of(count, "durable event") + " at " + topic +
+              " until a durable registration matches.",
+          {{"If no receiver will register, to discard them", discard(topic)}});
+    }
+    const Remedy list{"To see their topics", command_at(node.member, "outbox list")};
+    const Remedy all{"To discard all unmatched events", discard(">")};
+    if (others > 0) {
+      add("durable.unmatched", kWarning, node.member.name,
+          node.member.name + " keeps " + count_of(others, "durable event") +
+              " at further topics until a durable registration matches.",
+          {list, all});
+    }
+    check_backlog(node, "unmatched events", outbox.unmatched_percent, {list, all});
+  }
+
+  void check_backlog(const SurveyedNode& node, const std::string& of, unsigned percent,
+                     std::vector<Remedy> remedies) {
+    if (percent < kHalfFull) return;
+    add("durable.backlog", percent < kFull ? kWarning : kCritical, of,
+        "The backlog of " + of + " at " + node.member.name +
+            (percent < kFull ? " takes " + std::to_string(percent) +
+                                   "% of its limit. At the limit, further events are refused."
+                             : " has reached its limit, so further events are refused."),
+        std::move(remedies));
+  }
+
   void check_destination(const SurveyedNode& node, const DestinationInfo& destination) {
     const Member& member = node.member;
     const auto label = destination.label();
@@ -267,6 +307,13 @@ class WorkChecker final : Finder {
            {"To retry", outbox("retry")},
            {"To dismiss", outbox("discard")}});
     }
+    // The backlog of a node's own registration is in its inbox, unless the stream holds events.
+    const bool is_in_inbox = destination.node == member.id && destination.pending == 0;
+    const auto whole = is_in_inbox ? destination.name + "/inbox" : label;
+    check_backlog(node, label, destination.backlog_percent,
+                  {{"To see why it waits", command_at(member, "outbox list " + shell_word(whole))},
+                   {"If the receiver does not need the events, to delete them",
+                    command_at(member, "outbox drop " + shell_word(whole))}});
     const bool stopped = !node.outbox.running && !destination.inbox;
     if (destination.pending == 0 || (!stopped && destination.why.empty())) return;
     const auto waits = stopped || destination.paused

@@ -131,7 +131,7 @@ Result<Written> to_written(const DurableEvent& event, const std::string& id) {
   Json options = Json::object();
   for (const auto& [name, value] : event.headers) options["headers"][name] = value;
   if (event.retain) options["retain"] = true;
-  if (event.require > 0) options["require"] = event.require;
+  if (event.require) options["require"] = *event.require;
   Bytes encoded;
   return checked_row(append_item(encoded, event, EventId::parse(id).value_or(EventId{})),
                      [&] { return single_row(id, "event", event, options); });

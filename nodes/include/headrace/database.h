@@ -45,11 +45,17 @@ class OutboxTable {
   std::string name_;
 };
 
-// What becomes of the row of an event that matches no durable registration.
-enum class NoDestination : std::uint8_t { kDrop, kWait, kDead };
+// What becomes of an event that matches no durable registration, and has no `require` of its own.
+enum class NoDestination : std::uint8_t {
+  kDrop,  // The event is lost.
+  kWait,  // Its row stays in the table, and delays later rows.
+  kDead,  // Its row becomes DEAD.
+  kKeep,  // The node keeps the event until a registration matches.
+};
 
 // Which later rows a refused row delays: all rows, or the rows of its own destinations. Each queue
-// is a destination, and all events together are one destination.
+// is a destination, and all events together are one destination. With either order, a durable
+// registration whose backlog is full delays only its own events.
 enum class RelayOrder : std::uint8_t { kTable, kDestination };
 
 // See docs/reference/database-outbox.md.
@@ -58,7 +64,7 @@ struct DatabaseRelayOptions {
   std::size_t batch = 1'000;  // The most rows that the node stores at once: 1 to 10,000.
   Millis lease{10'000};       // A standby relay takes over after this long: 200 ms to 1 h.
   Millis keep_sent{0};        // How long a relayed row stays in the table as SENT.
-  NoDestination no_destination = NoDestination::kDrop;
+  NoDestination no_destination = NoDestination::kKeep;
   RelayOrder order = RelayOrder::kTable;
   std::optional<std::string> password_file{};  // PostgreSQL only. Read for each new connection.
 };

@@ -302,8 +302,8 @@ class Node {
                                  const PublishOptions& options = {});
 
   // Publishes a durable event. Blocks until the event is stored for every durable registration that
-  // matches. Other registrations then receive it as from try_publish(). An event that matches no
-  // durable registration is not kept: see DurableEvent::require. kFull: the disk is full.
+  // matches. Other registrations then receive it as from try_publish(). kNotFound: no durable
+  // registration matches (see DurableEvent::require). kFull: the disk or a backlog is full.
   // kOutcomeUnknown: publish again with the ID from the error message.
   Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
 

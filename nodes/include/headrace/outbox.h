@@ -20,7 +20,7 @@ class Deadline;
 class Transaction;
 
 namespace control {  // This namespace is internal.
-Result<Committed> commit(Transaction& all, Deadline deadline);
+Result<Committed> commit(Transaction& all, Deadline deadline, bool keeps_unmatched = false);
 Result<JobId> add_to(Transaction& all, JobSpec spec, BytesView request_digest);
 }  // namespace control
 
@@ -52,7 +52,8 @@ class Transaction {
   Result<Committed> commit(Millis timeout = Millis{30000});
 
  private:
-  friend Result<Committed> control::commit(Transaction& all, Deadline deadline);
+  friend Result<Committed> control::commit(Transaction& all, Deadline deadline,
+                                           bool keeps_unmatched);
   friend Result<JobId> control::add_to(Transaction& all, JobSpec spec, BytesView request_digest);
   explicit Transaction(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
   Result<std::shared_ptr<CallTarget>> next_item();
@@ -102,7 +103,9 @@ class Outbox {
                               std::optional<EventId> id = {}) const;
   Result<std::uint64_t> discard(const std::string& destination = {},
                                 std::optional<EventId> id = {}) const;
-  Result<std::uint64_t> drop(const std::string& destination) const;  // Deletes all pending rows.
+  // Deletes all pending rows. "TOPIC/unmatched" deletes the events that are kept until a
+  // registration matches, and TOPIC may be a pattern.
+  Result<std::uint64_t> drop(const std::string& destination) const;
   // Moves the pending rows of the stream `from`, in their order, to the end of the stream `to`, and
   // returns their number. Rows that were routed to both streams are only deleted from `from`.
   // kInvalid: the registrations differ in name or topic. kInUse: `from` is delivering its rows.

@@ -187,7 +187,7 @@ TEST_CASE_METHOD(Shop, "A delayed destination costs one scan of its rows, and de
 
 TEST_CASE_METHOD(Shop, "Each destination keeps its order through random refusals and restarts") {
   for (const char* name : {"0", "1", "2", "3"}) node.queues().set(name, {}).value();
-  Destinations destinations;
+  Destinations destinations(RelayOrder::kDestination);
   destinations.refresh(node, {}).value();
   for (unsigned seed = 0; seed < 100; ++seed) {
     CAPTURE(seed);

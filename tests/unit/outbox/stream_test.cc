@@ -166,8 +166,16 @@ TEST_CASE("rows for a node that is away expire loudly, and it goes on behind the
   CHECK(world.told_skipped == 3);
 }
 
-TEST_CASE("only while its node is away a destination is held to its share of the disk") {
+TEST_CASE("by default no row is dropped, however long its node is away") {
   StreamWorld world({.disk_percent = 10}, 1, 10'000);
+  world.stream->meet(false);
+  world.publish(100);
+  world.run(24h * 365);
+  CHECK(world.stream->pending() == 100);
+}
+
+TEST_CASE("only while its node is away a destination is held to its share of the disk") {
+  StreamWorld world({.disk_percent = 10, .drop_oldest = true}, 1, 10'000);
   world.stream->pause(world.sender.turn, true);
   world.publish(100);
   world.run(1h);

@@ -85,7 +85,7 @@ TEST_CASE("A durable event does not overtake the large transaction of its caller
   // Both calls have the same event, so the call that is stored later reports a repeat.
   Bytes event, jobs;
   const auto id = EventId::from_halves(7, 7);
-  REQUIRE(append_item(event, DurableEvent{.topic = "news", .id = id}, id));
+  REQUIRE(append_item(event, DurableEvent{.topic = "news", .require = 0, .id = id}, id));
   REQUIRE(append_workflow(jobs, workflow, WorkflowOrigin::kAdded));
   w.owner.reads_stand_still = true;
   w.owner.peer->ask(w.now, 1,

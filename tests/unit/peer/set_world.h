@@ -146,7 +146,7 @@ inline TestPeer& offline_reader(SetWorld& w) {
 }
 
 inline call::Transact durable_publish(bool local = false, std::uint64_t number = 1) {
-  DurableEvent event{.topic = "news"};
+  DurableEvent event{.topic = "news", .require = 0};
   event.local = local;
   call::Transact publish;
   REQUIRE(append_item(publish.items, event, EventId::from_halves(1, number)));

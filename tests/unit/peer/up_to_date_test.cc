@@ -28,7 +28,8 @@ struct StartWorld : PeerWorld {
   void declare(TestPeer& at, const DurableOptions& options = {}) {
     REQUIRE(call(at, call::Declare{"billing", {{"order"}, options}}));
   }
-  call::Transact event(const std::string& topic = "order.paid", unsigned require = 0) {
+  call::Transact event(const std::string& topic = "order.paid",
+                       std::optional<unsigned> require = 0) {
     Bytes items;
     REQUIRE(append_item(items, {.topic = topic, .require = require},
                         EventId::from_halves(1, next_call())));
@@ -383,16 +384,14 @@ TEST_CASE("A written-off store is not awaited") {
   CHECK(w.up_to_date(w.hub));
 }
 
-TEST_CASE("Events without a destination are counted through restarts and logged once a topic") {
+TEST_CASE("Events that need no destination are counted through restarts") {
   StartWorld w;
   CHECK_FALSE(w.publish(w.hub, "early").routed);
   w.advance(1s);
-  for (int i = 0; i < 2 * 1'001; ++i) w.publish(w.hub, "topic" + std::to_string(i / 2));
-  REQUIRE(w.hub.notes.size() == 1'000);
-  CHECK_THAT(w.hub.notes.front(), Contains("early") && Contains("not kept"));
-  CHECK_THAT(w.hub.notes.back(), Contains("no further topic"));
+  w.publish(w.hub, "late");
+  CHECK(w.hub.notes.empty());
   REQUIRE(w.restart(w.hub));
-  CHECK(w.outbox(w.hub).no_destination == 2'003);
+  CHECK(w.outbox(w.hub).no_destination == 2);
 }
 
 TEST_CASE("Waiting events expire by the time for which the node has run, whatever the clock says") {

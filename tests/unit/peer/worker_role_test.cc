@@ -235,7 +235,9 @@ TEST_CASE("A worker may make exactly the calls in this table") {
   const JobId own = w.add_job(new_job("shop")), foreign = w.add_job(new_job("pay"));
   const auto subscribe = [](const char* topic) { return call::Subscribe{1, {.topic = topic}}; };
   const auto part = [](NewJob job) { return call::AddPart{.total = 2, .jobs = {std::move(job)}}; };
-  const auto event = [](const char* topic) { return call::Transact{.items = event_item({topic})}; };
+  const auto event = [](const char* topic) {
+    return call::Transact{.items = event_item({.topic = topic, .require = 0})};
+  };
   // The letters say who may make the call: l for the leaf, and c for a client with its credential.
   std::vector<std::pair<call::Any, std::string>> table{
       {call::Hello{}, "lc"},

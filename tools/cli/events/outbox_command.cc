@@ -3,6 +3,7 @@
 #include <iostream>
 #include <set>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/fields.h"
@@ -104,10 +105,17 @@ std::string outbox_remarks(const OutboxInfo& info, const std::string& prefix) {
     text += prefix + std::to_string(info.unrouted) +
             " events wait until the node knows the registrations\n";
   }
+  std::uint64_t unlisted = info.unmatched;
+  for (const auto& [topic, count] : info.unmatched_topics) {
+    text += prefix + cell(topic) + "/unmatched: " + count_of(count, "event") +
+            " kept until a registration matches\n";
+    unlisted -= std::min(unlisted, count);
+  }
+  if (unlisted > 0) text += prefix + count_of(unlisted, "unmatched event") + " at further topics\n";
   if (info.no_destination > 0) {
     text += prefix + std::to_string(info.no_destination) +
-            (info.no_destination == 1 ? " event had no destination and was not kept\n"
-                                      : " events had no destination and were not kept\n");
+            (info.no_destination == 1 ? " event needed no destination and had none\n"
+                                      : " events needed no destination and had none\n");
   }
   if (info.held) {
     text +=
@@ -366,6 +374,11 @@ Command deed_command(
       sentence +=
           ". A dead letter (a DEAD row) is an event that has no attempts left. Without "
           "DESTINATION, the command covers all destinations of the node";
+    }
+    if (std::string_view(deed.name) == "drop") {
+      sentence +=
+          ". The destination TOPIC/unmatched names the events that are kept until a durable "
+          "registration matches TOPIC, which may be a pattern";
     }
     Options options(std::string("outbox ") + deed.name,
                     std::string(dead    ? "[DESTINATION] "

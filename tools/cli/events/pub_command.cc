@@ -9,20 +9,12 @@
 namespace headrace::cli {
 namespace {
 
-void warn_of_no_destination(const DurableEvent& event, const Stored& stored) {
-  if (stored.destinations > 0 || stored.repeated || event.retain) return;
-  std::cerr << "headrace: warning: "
-            << (stored.routed ? "the event was not kept, because no durable registration wants it"
-                              : "the node is still learning the durable registrations, and the "
-                                "event will not be kept unless one of them wants it")
-            << ". Register the consumer for '" << event.topic
-            << "' first. With --require 1 the command fails instead.\n";
-}
-
 int pub_durable(const Options& options, DurableEvent event) {
-  const auto require = options.number("require", 0, UINT32_MAX);
-  if (!require) return options.wrong(require.error().message);
-  event.require = static_cast<unsigned>(*require);
+  if (options.has("require")) {
+    const auto require = options.number("require", 0, UINT32_MAX);
+    if (!require) return options.wrong(require.error().message);
+    event.require = static_cast<unsigned>(*require);
+  }
   event.retain = options.has("retain");
   if (options.has("id")) {
     const auto id = EventId::parse(options.text("id"));
@@ -31,7 +23,6 @@ int pub_durable(const Options& options, DurableEvent event) {
   }
   const auto stored = reach(options).and_then([&](Client client) { return client.publish_durable(event); });
   if (!stored) return ended(options, stored.error());
-  warn_of_no_destination(event, *stored);
   if (options.json()) {
     std::cout << line(cli::to_json(to_value(*stored))) << '\n';
   } else {
@@ -54,8 +45,9 @@ int run_pub(const Arguments& arguments) {
       "Keep the event as the topic's last value, for \"headrace sub --latest\". An empty event "
       "deletes the last value.");
   add("durable", "Store the event on disk until each durable registration has received it.");
-  add("require", number_value(0),
-      "With --durable: fail if fewer than N durable registrations want the event.");
+  add("require", number_value(),
+      "With --durable: fail if fewer than N durable registrations want the event. By default, one "
+      "must match its topic, except with --retain. With 0, an event that matches none is lost.");
   add("id", text_value("ID"),
       "With --durable: the event's ID, as 32 hex digits. Repeating the command with the same ID "
       "stores the event only once.");
@@ -69,7 +61,7 @@ int run_pub(const Arguments& arguments) {
   const auto payload = event_payload(options);
   if (!payload) return failure(payload.error());
   if (options.has("durable")) return pub_durable(options, {options.text("topic"), event->params, *payload, event->headers});
-  if (options.given("require") || options.has("id")) return options.wrong("--require and --id need --durable");
+  if (options.has("require") || options.has("id")) return options.wrong("--require and --id need --durable");
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());

@@ -37,6 +37,7 @@ std::string register_add_description() {
          "\nSettings for every action:\n"
          "  durable=NAME    Keep the events on disk until the action has succeeded.\n"
          "  keep-sent=TIME  With durable=, keep handled events for `outbox replay`.\n"
+         "  drop-oldest=BOOL  With durable=, let a full backlog drop old events.\n"
          "  where=SELECTOR  Act only on the events that match.\n"
          "  evaluator=NAME  Act only on the events that this filter function accepts.\n"
          "                  Give its parameters as evaluator-params=JSON.\n"
@@ -67,7 +68,7 @@ Json typed_setting(const std::string& key, const std::string& text) {
   const auto is_one_of = [&key](std::initializer_list<std::string_view> keys) {
     return std::ranges::find(keys, key) != keys.end();
   };
-  if (is_one_of({"sink", "phase", "url-template", "allow-omitted", "allow-unfilled"}))
+  if (is_one_of({"sink", "phase", "url-template", "allow-omitted", "allow-unfilled", "drop-oldest"}))
     return text == "true";
   if (is_one_of({"max-bytes", "keep", "count", "attempts", "priority", "max-attempts"})) {
     if (const auto number = parse_size(text)) return *number;

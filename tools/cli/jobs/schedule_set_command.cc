@@ -50,8 +50,9 @@ void declare_schedule(Options& options) {
   times("no-failover", "Do not let another node fire while the schedule's home node is offline.");
   auto event = options.group("With --event");
   event("retain", "Keep the event as the topic's last value, for \"headrace sub --latest\".");
-  event("require", number_value(0),
-        "Refuse the event if fewer than N durable registrations want it.");
+  event("require", number_value(),
+        "Refuse the event if fewer than N durable registrations want it. With 0, an event without "
+        "a receiver is lost. By default, it is kept until a durable registration matches.");
   declare_job_flags(options, JobFlags::kOfSchedule);
   options.reaches_node();
   options.example(
@@ -97,12 +98,16 @@ Result<DurableEvent> scheduled_event(const Options& options, const Arguments& pa
   if (!params) return fail(params.error());
   auto headers = parse_headers(options.all("header"));
   if (!headers) return fail(headers.error());
-  const auto require = options.number("require", 0, UINT32_MAX);
-  if (!require) return fail(require.error());
+  std::optional<unsigned> require;
+  if (options.has("require")) {
+    const auto given = options.number("require", 0, UINT32_MAX);
+    if (!given) return fail(given.error());
+    require = static_cast<unsigned>(*given);
+  }
   return DurableEvent{.topic = options.text("event"),
                       .params = std::move(*params),
                       .headers = std::move(*headers),
-                      .require = static_cast<unsigned>(*require),
+                      .require = require,
                       .retain = options.has("retain")};
 }
 

@@ -18,9 +18,10 @@ namespace {
 
 bool is_bulk_row(BytesView key) {
   using keys::Space;
-  return std::ranges::any_of(std::array{Space::kPayload, Space::kResult, Space::kPartResult,
-                                        Space::kLine, Space::kRetained, Space::kEventIds},
-                             [&](Space space) { return keys::in_space(key, space); });
+  return std::ranges::any_of(
+      std::array{Space::kPayload, Space::kResult, Space::kPartResult, Space::kLine,
+                 Space::kRetained, Space::kEventIds, Space::kUnmatched},
+      [&](Space space) { return keys::in_space(key, space); });
 }
 
 }  // namespace

@@ -114,6 +114,7 @@ void DurableLedger::apply(MachineNumber at, const WriteBatch& batch) {
     }
     here.line.head = head;
   }
+  apply_unmatched(at, changes);
   for (const auto& [from, mark] : changes.marks) {
     ledger_.evaluated({Check::kMarks});
     if (std::exchange(story.marks[from], mark) > mark &&
@@ -122,6 +123,34 @@ void DurableLedger::apply(MachineNumber at, const WriteBatch& batch) {
   }
   if (changes.of_jobs) story.jobs.write(batch);
   if (changes.of_jobs || story.taken.size() != taken) check_bundles(at);
+}
+
+// An unmatched event is kept once, and is erased only in the commit that gives it to a stream.
+void DurableLedger::apply_unmatched(MachineNumber at, const Changes& changes) {
+  if (changes.kept.empty() && changes.released.empty()) return;
+  LineHistory& story = stores_[at].story;
+  const Place here = place(at, {});
+  for (const auto& [number, row] : changes.kept) {
+    const auto event = recognise(here, row);
+    if (!event) continue;
+    ++seen_["kept unmatched"];
+    story.taken.insert(*event);
+    ever_taken_.insert(*event);
+    if (!story.ever_kept.insert(*event).second || !story.kept.emplace(number, *event).second)
+      broken(Check::kRowsOnce, here, "is kept twice, or replaces another", event);
+  }
+  for (const auto number : changes.released) {
+    const auto kept = story.kept.extract(number);
+    const auto gets_it = [&](const auto& line) {
+      return line.first.kind == Kind::kStream &&
+             std::ranges::any_of(line.second.appended, [&](BytesView row) {
+               return EventRow::id_of(row).low() == kept.mapped();
+             });
+    };
+    ++seen_["released unmatched"];
+    if (kept.empty() || std::ranges::none_of(changes.lines, gets_it))
+      broken(Check::kRowsKept, here, "erases an unmatched event that no stream gets");
+  }
 }
 
 // --- Rows that come.

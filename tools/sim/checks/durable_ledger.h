@@ -79,6 +79,8 @@ class DurableLedger final {
   std::optional<Serial> recognise(const Place& place, BytesView row);
 
   void apply(MachineNumber at, const WriteBatch& batch);
+  void apply_unmatched(MachineNumber at, const Changes& changes);
+  void check_routed(MachineNumber at);
   void append(const Place& place, const Changes::Line& change);
   void routed(const Place& place, Serial event, bool again);
   void arrived(const Place& place, Serial event, bool again);

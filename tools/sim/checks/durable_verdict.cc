@@ -23,7 +23,7 @@ void DurableLedger::acknowledged(const Bundle& bundle, const Committed& answer) 
       least = 0;
     }
     if (told.id != plan.id || told.level != bundle.level || told.destinations > most ||
-        told.destinations < std::max(least, plan.event.require))
+        told.destinations < std::max(least, plan.event.require.value_or(0)))
       ledger_.broken(Check::kAnswers, name + " is acknowledged with what is not so");
     if (bundle.level == Level::kDisk && !ever_taken_.contains(bundle.events[i]))
       ledger_.broken(Check::kBeforeCommit, name + " is acknowledged and not on disk");
@@ -89,6 +89,7 @@ void DurableLedger::called(MachineNumber at, const std::string& name, BytesView 
 
 std::string DurableLedger::undrained() const {
   for (MachineNumber at = 0; at < stores_.size(); ++at) {
+    if (!story(at).kept.empty()) return "an unmatched event of m" + std::to_string(at);
     for (const auto& [name, line] : story(at).lines) {
       bool drained = line.head.done == line.head.tail;
       if (name.kind == Kind::kStream && line.head.tail > 0) {
@@ -107,6 +108,7 @@ std::string DurableLedger::undrained() const {
 
 void DurableLedger::finish(MachineNumber at, const Snapshot& store) {
   check_bundles(at);
+  check_routed(at);
   for (const Bundle& bundle : plan_.bundles) {
     if (bundle.owner != at) continue;
     const auto first = bundle.events.front();
@@ -135,6 +137,18 @@ void DurableLedger::finish(MachineNumber at, const Snapshot& store) {
       broken(Check::kDrains, place(at, name), "has rows left in the store");
     if (count(outbox::LineName::Part::kDead) != line.head.counts.dead)
       broken(Check::kRowsKept, place(at, name), "has other DEAD rows than it counts");
+  }
+}
+
+// In the end, every topic has a registration, so no stored event may have missed all streams.
+void DurableLedger::check_routed(MachineNumber at) {
+  const Place unrouted = place(at, {});
+  for (const auto event : story(at).taken) {
+    const auto has_it = [&](const auto& line) {
+      return line.first.kind == Kind::kStream && line.second.came.contains(event);
+    };
+    if (std::ranges::none_of(story(at).lines, has_it))
+      broken(Check::kRowsKept, unrouted, "has reached no stream", event);
   }
 }
 

@@ -23,6 +23,12 @@ struct LineKey {
   outbox::Number number;
 };
 
+// The number of the unmatched event with this key, or 0.
+outbox::Number unmatched_number(BytesView key) {
+  const bool is_event = keys::in_space(key, keys::Space::kUnmatched) && key[1] == 'e';
+  return is_event ? load_big_endian<outbox::Number>(&key[2]) : 0;
+}
+
 template <typename T>
 T stored_as(BytesView value) {
   T row;
@@ -40,6 +46,7 @@ Changes::Changes(const WriteBatch& batch) {
     if (keys::in_space(key, keys::Space::kMark) && key[1] == 'm')
       marks[{node_in(key), std::string(key.substr(kBeforeName))}] =
           stored_as<outbox::Position>(value).number;
+    if (const auto number = unmatched_number(key)) kept[number] = outbox::unsealed(value);
     if (!keys::in_space(key, keys::Space::kLine)) return;
     const LineKey at(key);
     Line& line = lines[at.line];
@@ -51,6 +58,7 @@ Changes::Changes(const WriteBatch& batch) {
     for (in.u64(); in.ok() && !in.at_end();) line.appended.push_back(in.bin(value.size()));
   };
   batch.each(put, [&](BytesView key) {
+    if (const auto number = unmatched_number(key)) released.push_back(number);
     if (!keys::in_space(key, keys::Space::kLine)) return;
     if (const LineKey at(key); at.part == Part::kDead) lines[at.line].revived.push_back(at.number);
   });

@@ -29,7 +29,9 @@ struct LineHistory {
   std::deque<Commit> unsure;
   std::map<outbox::LineName, Line> lines;
   std::map<std::pair<NodeId, std::string>, outbox::Number> marks;
-  std::set<Serial> taken;  // The events that were published at this store.
+  std::set<Serial> taken;                 // The events that were published at this store.
+  std::map<outbox::Number, Serial> kept;  // The events that wait for a matching registration.
+  std::set<Serial> ever_kept;
   Shadow jobs{{}};
 };
 
@@ -46,6 +48,8 @@ struct Changes {
 
   std::map<outbox::LineName, Line> lines;
   std::map<std::pair<NodeId, std::string>, outbox::Number> marks;
+  std::map<outbox::Number, BytesView> kept;  // Unmatched events that are written.
+  std::vector<outbox::Number> released;      // Unmatched events that are erased.
   bool of_jobs = false;
 };
 

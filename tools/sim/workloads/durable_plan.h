@@ -18,7 +18,8 @@ struct Destination {
   bool fickle = false;
 
   bool wants(const std::string& topic) const {
-    return record.wanted.topic == topic || record.wanted.topic.ends_with('>');
+    const std::string& own = record.wanted.topic;
+    return own == topic || (own.ends_with('>') && topic.starts_with(own.substr(0, own.size() - 1)));
   }
 };
 
@@ -37,6 +38,7 @@ struct Bundle {
   std::vector<Serial> events{};
   std::vector<Tag> jobs{};
   Tag parent = 0;
+  bool of_table = false;  // The call is that of a database relay, whose unmatched events are kept.
 
   MonoTime born{};  // The time of the first call. Bundles are numbered in this order.
   MonoTime acknowledged = kNever;

@@ -8,6 +8,8 @@ namespace headrace::sim {
 namespace {
 
 constexpr std::array kDurableTopics{"order.a", "order.b", "order.c"};
+// Only the fickle registrations match these.
+constexpr std::array kStrayTopics{"stray.a", "stray.b"};
 constexpr unsigned kStaying = 4, kFickle = 2;  // registrations
 constexpr std::chrono::minutes kDrainTime{8};  // less than ids are remembered
 
@@ -29,7 +31,7 @@ DurablePrograms::DurablePrograms(Surroundings world, const Scenario& scenario,
   }
   const auto first = some_store();
   for (unsigned i = 0; i < kStaying + kFickle; ++i) {
-    // Each name stands at two nodes. The first takes all, so that every event leaves a row.
+    // Each name stands at two nodes. The first takes all orders, and the last all events.
     // With latecomers the first store has none, and always runs.
     // The node of a replica set has none either.
     const auto hosts = scenario_.owners - scenario_.latecomers;
@@ -38,6 +40,8 @@ DurablePrograms::DurablePrograms(Surroundings world, const Scenario& scenario,
     Destination to{at, "r" + std::to_string(i / 2), {}, i >= kStaying};
     to.record.wanted = {i == 0 || random.chance(0.5) ? "order.>" : kDurableTopics[random.below(2)],
                         true};
+    if (i == kStaying && random.chance(0.5)) to.record.wanted.topic = kStrayTopics[0];
+    if (i + 1 == kStaying + kFickle) to.record.wanted.topic = ">";
     DurableOptions& options = to.record.options;
     options.max_attempts = 1 + static_cast<unsigned>(random.below(4));
     options.backoff = up_to(300);
@@ -216,7 +220,10 @@ Bundle& DurablePrograms::make_bundle(MachineNumber caller, std::uint64_t events,
     const auto bytes = random.chance(0.001) ? limits::kChunkBytes + 1
                                             : random.below(random.chance(0.01) ? 70'000 : 100);
     plan.event.payload = Bytes(bytes, static_cast<char>('a' + serial % 26));
-    if (random.chance(0.1)) plan.event.require = random.chance(0.1) ? kStaying + kFickle + 1 : 1;
+    const bool is_stray = random.chance(0.15);
+    if (is_stray) plan.event.topic = kStrayTopics[random.below(kStrayTopics.size())];
+    if (!is_stray && random.chance(0.1))
+      plan.event.require = random.chance(0.1) ? kStaying + kFickle + 1 : 1;
     if (random.chance(0.08)) plan.fails = 1 + static_cast<unsigned>(random.below(4));
     plan.poison = random.chance(0.001);
     plan_.events.push_back(std::move(plan));
@@ -256,9 +263,9 @@ Bytes DurablePrograms::outputs(const job::HeldJob& job, bool succeeds) {
   // the attempt, and the ledger cannot foresee that.
   for (const Serial one : bundle.events) {
     auto& require = plan_.events[one].event.require;
-    if (bundle.at_latecomer && require == 1) require = 0;
+    if (bundle.at_latecomer && require == 1U) require.reset();
   }
-  const auto asks_too_much = [this](Serial one) { return plan_.events[one].event.require > 1; };
+  const auto asks_too_much = [this](Serial one) { return plan_.events[one].event.require > 1U; };
   bundle.refused = !succeeds || std::ranges::any_of(bundle.events, asks_too_much);
   if (succeeds && bundle.refused) world_.ledger.outputs_refused(job.token);
   return items_of(bundle);
@@ -270,6 +277,7 @@ void DurablePrograms::publish(MachineNumber caller, std::uint64_t jobs) {
   Bundle& bundle =
       make_bundle(caller, world_.random.chance(0.8) ? 1 : 2 + world_.random.below(4), jobs);
   if (jobs == 0 && world_.random.chance(0.2)) bundle.level = Level::kOs;
+  bundle.of_table = world_.random.chance(0.7);
   ask(plan_.bundles.size() - 1);
 }
 
@@ -299,9 +307,9 @@ void DurablePrograms::ask(std::size_t number) {
                                                  std::to_string(asked.events.front()) + " at m" +
                                                  std::to_string(asked.owner));
   }
-  machine(asked.caller)
-      .request(call::Transact{++asked.asks > 1, asked.level, items_of(asked)}, answered,
-               up_to(8000));
+  call::Transact call{++asked.asks > 1, asked.level, items_of(asked)};
+  call.keeps_unmatched = asked.of_table;
+  machine(asked.caller).request(std::move(call), answered, up_to(8000));
 }
 
 // After an unknown outcome. Some programs give up.

@@ -75,7 +75,7 @@ class _Events:
         *,
         retain: bool = False,
         local: bool = False,
-        require: int = 0,
+        require: int | None = None,
         level: Literal["disk", "os"] | None = None,
         id: str | None = None,
     ) -> Stored:

@@ -300,7 +300,7 @@ class Node(Common, NodeEvents):
         batch: int = 1000,
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
-        no_destination: Literal["drop", "wait", "dead"] = "drop",
+        no_destination: Literal["keep", "drop", "wait", "dead"] = "keep",
         order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> Relay:

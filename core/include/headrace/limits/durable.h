@@ -19,7 +19,10 @@ inline constexpr std::size_t kTransactionBytes = 32 << 20;  // All items travel 
 inline constexpr std::size_t kFannedOutBytes = 512 << 20;   // Per commit, counting every copy.
 // The remembered IDs that callers chose, or runs of generated IDs: about 60 MB.
 inline constexpr std::size_t kRecentIdRuns = 500'000;
-inline constexpr std::size_t kStreams = 1'000'000;  // The streams to one node.
+// The topics of the events that a node keeps until a registration matches. Each takes memory.
+inline constexpr std::size_t kUnmatchedTopics = 100'000;
+inline constexpr std::size_t kListedUnmatchedTopics = 100;  // In an OutboxInfo.
+inline constexpr std::size_t kStreams = 1'000'000;          // The streams to one node.
 // The bytes in flight in one stream: as much as arrives during a few syncs.
 inline constexpr std::size_t kStreamWindowBytes = 2 << 20;
 // The sender's starts and the gaps that a stream remembers. An ack may list them.

@@ -72,6 +72,9 @@ function nodeNotices({ node, name, outbox, error }) {
       actionButton(startSending({ node, name })))),
     outbox.unrouted > 0 && notice("info", text(name), ` holds ${plural(outbox.unrouted, "event")}`,
       " until it knows the cluster's durable registrations."),
+    outbox.unmatched > 0 && notice("warning", text(name),
+      ` keeps ${plural(outbox.unmatched, "event")} until a durable registration matches: `,
+      text(Object.keys(outbox.unmatched_topics).slice(0, 5).join(", ")), "."),
   ];
 }
 
@@ -132,7 +135,7 @@ function registrationList(nodes) {
         "To make one, run ", code("headrace sub TOPIC --durable NAME"), "."),
     })),
     unwanted > 0 && h("p.muted", null, `${plural(unwanted, "durable event")} matched no durable `,
-      `registration, and ${unwanted === 1 ? "was" : "were"} not kept.`),
+      `registration, and needed none.`),
   ];
 }
 
