@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from alembic.autogenerate import compare_metadata, produce_migrations, render_python_code
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
+from databases import only
 from frameworks import engine_of
 from headrace import outbox
 from headrace.sqlalchemy import outbox_tables
@@ -115,8 +116,12 @@ def test_a_session_that_leaves_the_database_open_says_what_to_pass(engine, other
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
 def test_eager_mode_runs_only_the_jobs_that_postgresql_commits(db, driver):
     ran, engine = [], engine_of(db, driver)
-    task = headrace.App("shop", eager=True).task(lambda number: ran.append(number), name="note")
-    with need("sqlalchemy.orm").Session(engine) as session:
+
+    @headrace.App("shop", eager=True).task
+    def task(number: int) -> None:
+        ran.append(number)
+
+    with orm.Session(engine) as session:
         task.using(db=session).enqueue(1)
         with session.begin_nested() as savepoint:
             task.using(db=session).enqueue(2)
@@ -124,7 +129,7 @@ def test_eager_mode_runs_only_the_jobs_that_postgresql_commits(db, driver):
         task.using(db=session).enqueue(3)
         session.commit()
         task.using(db=session).enqueue(4)
-        with pytest.raises(need("sqlalchemy.exc").DataError):
+        with pytest.raises(sa.exc.DataError):
             session.connection().exec_driver_sql("SELECT 1 / 0")
         session.commit()  # PostgreSQL rolls the failed transaction back, and reports no error.
     engine.dispose()

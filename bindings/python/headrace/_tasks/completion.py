@@ -85,4 +85,4 @@ class CompletedHandles(Generic[R_co]):
             count, first = len(self._remaining), next(iter(self._remaining))
             others = f" and {count - 1} more" if count > 1 else ""
             state = _failing_jobs.name(watch.unfinished)
-            raise Timeout(f"job {first.id}{others} did not finish in time{state}")
+            raise Timeout(f"job {first._job.id}{others} did not finish in time{state}")
