@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kPiece = 1 << 20;
+constexpr std::size_t kCopiedAtOnce = 1 << 20;
 
 // A disk that fails to answer has not deleted the file.
 bool was_not_found() { return errno == ENOENT || errno == ENOTDIR; }
@@ -44,7 +44,7 @@ bool write_back(const std::string& name, const auto& read) {
 }
 
 bool write_table(const std::string& name, const leveldb::RandomAccessFile& table) {
-  Bytes buffer(kPiece, '\0');
+  Bytes buffer(kCopiedAtOnce, '\0');
   return write_back(name, [&](std::uint64_t at) -> std::optional<BytesView> {
     leveldb::Slice got;
     if (!table.Read(at, buffer.size(), &got, buffer.data()).ok()) return {};
@@ -106,7 +106,7 @@ bool FileWatch::Held::is_log_at(const std::string& name) {
 }
 
 bool FileWatch::Held::copy_to(const std::string& name) const {
-  Bytes buffer(kPiece, '\0');
+  Bytes buffer(kCopiedAtOnce, '\0');
   return write_back(name, [&](std::uint64_t at) -> std::optional<BytesView> {
     const auto got = ::pread(fd_, buffer.data(), buffer.size(), static_cast<off_t>(at));
     if (got < 0) return {};
