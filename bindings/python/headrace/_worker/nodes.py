@@ -10,7 +10,15 @@ import time
 from typing import Any
 
 from .. import _log
-from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _StoreList
+from .._headrace import (
+    InUse,
+    Node,
+    Timeout,
+    Unreachable,
+    _complete_address,
+    _open_service,
+    _StoreList,
+)
 from .._reasons import OTHER_VERSION, reason_of
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
@@ -116,8 +124,9 @@ def _open_store(
     keywords["replica_listen"] = options.replica_listen
     keywords["force"] = options.yes
     keywords |= {"listen": _listen_endpoint(options, client_endpoint), "private": True}
+    keywords |= {"data": options.data, "cluster": cluster or "default"}
     try:
-        node = Node(data=options.data, cluster=cluster or "default", **keywords)
+        node = _open_service(Node, keywords)
     except InUse as error:
         raise WorkerError(
             f"{error}; to add a worker to a running daemon or worker, leave out --data"
