@@ -6,6 +6,7 @@ pytest loads this module in every test run of the environment. It is therefore o
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -20,15 +21,21 @@ if TYPE_CHECKING:
 def headrace_node(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Node]:
-    """A Headrace node with an empty store, which discovers no other node.
+    """A Headrace node with an empty store, which only the nodes of this test discover.
 
-    HEADRACE_NODE names the node, so headrace.connect() and subprocesses use it by default.
+    HEADRACE_NODE names the node, so headrace.connect() and subprocesses use it by default. A node
+    with `lan=True` stays on loopback during the test.
     """
     from headrace import Node  # noqa: PLC0415
 
-    with Node(data=tmp_path_factory.mktemp("headrace"), beacon=False) as node:
-        monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
-        yield node
+    with socket.socket(type=socket.SOCK_DGRAM) as beacon:
+        # With SO_REUSEADDR before the bind, the kernel could choose the port of another test.
+        beacon.bind(("127.0.0.1", 0))
+        beacon.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        monkeypatch.setenv("HEADRACE_BEACON", f"test:{beacon.getsockname()[1]}")
+        with Node(data=tmp_path_factory.mktemp("headrace")) as node:
+            monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
+            yield node
 
 
 @pytest.fixture
