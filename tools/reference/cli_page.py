@@ -72,7 +72,7 @@ Most commands connect to one running node as a client. They use the address in `
 one in `HEADRACE_NODE`, then the [saved endpoints](security.md#saved-endpoints) of a pairing,
 and otherwise `tcp://127.0.0.1:7420`. They do not use discovery. If no node
 answers, the command fails within 5 s. If you name no node and the default address belongs to
-another ordinary user (ID 1000 and above), the command prints a warning.
+another ordinary user (ID 1000 and above), the command refuses a plain node there.
 
 An [address](formats.md#addresses) can be as short as `anvil` or `7421`.
 
@@ -127,7 +127,8 @@ authority, as with `--authority`. |
 the question for a new authority's passphrase. |
 | `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
 | `HEADRACE_BEACON` | All | The UDP port of the [discovery beacon](../operations/network.md), or \
-`off`. The default is 7420. A port given in the node's options takes precedence. |
+`off`. The default is 7420. A port given in the node's options takes precedence. The pytest \
+fixture sets `test:PORT`, which also keeps a node with `lan` on loopback. |
 | `HEADRACE_LOG` | The C++ library, `headrace job run` | If it is set, a node without a log \
 callback prints informational messages as well as warnings on standard error. |
 | `XDG_CONFIG_HOME` | All | The default credential is in `$XDG_CONFIG_HOME/headrace`, or in \
