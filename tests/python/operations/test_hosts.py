@@ -195,7 +195,7 @@ def test_a_daemon_that_is_stopped_while_it_retires_finishes_retiring(machine):  
 
 @needs_root
 def test_another_user_may_not_retire_a_daemon(machine):  # noqa: F811
-    anvil = machine.daemon("anvil", *LOOPBACK, user=60001)
+    anvil = machine.daemon("anvil", *LOOPBACK, "--allow-user=60002", user=60001)
     birch = machine.daemon("birch", *LOOPBACK, "--join", anvil.endpoint, user=60001)
     at = "--node", birch.endpoint
     wait_for(lambda: machine.members(*at).get("anvil", {}).get("state") == "alive")

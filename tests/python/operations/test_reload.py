@@ -198,7 +198,7 @@ def test_only_the_role_node_may_reload(machine):
 
 @needs_root
 def test_another_user_may_not_reload(machine):
-    site = Site(machine, "", user=60001)
+    site = Site(machine, 'allow-user = ["60002"]\n', user=60001)
     site.run("members", user=60002)
     assert "sudo" in site.run("reload", user=60002, code=1).stderr
     site.run("reload", user=60001)

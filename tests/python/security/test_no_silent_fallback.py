@@ -1,4 +1,4 @@
-"""A secure daemon keeps its port, and a new node does not open a private node to other users."""
+"""A secure daemon keeps its port, and a new node admits the users of the node that it joins."""
 
 import headrace
 import pytest
@@ -48,8 +48,9 @@ def test_a_secure_node_retires_while_its_successor_has_the_port(lan):
 def test_a_python_node_adopts_the_users_of_a_private_daemon(machine, monkeypatch, way):
     if way == "beacon":
         monkeypatch.setenv("HEADRACE_BEACON", str(reserved_udp_port()))
-    private = machine.daemon("private", *LOOPBACK, f"--allow-user={GUEST}")
-    with headrace.Node(**({} if way == "beacon" else {way: private.endpoint})) as node:
+    private = machine.daemon("private", *LOOPBACK, "--cluster=shop", f"--allow-user={GUEST}")
+    options = {} if way == "beacon" else {way: private.endpoint}
+    with headrace.Node(cluster="shop", **options) as node:
         assert admitted_users(machine, node) == [0, GUEST]
         private.wait_until(lambda: len(node.members()) == 2)
 
@@ -58,14 +59,15 @@ def test_a_python_node_adopts_the_users_of_a_private_daemon(machine, monkeypatch
 @pytest.mark.parametrize("seed", [None, "127.0.0.1", "localhost"])
 def test_a_daemon_adopts_the_users_of_a_private_daemon(machine, seed):
     env = {"HEADRACE_BEACON": "off" if seed else reserved_udp_port()}
-    private = machine.daemon("private", *LOOPBACK, "--private", user=OWNER, env=env)
+    shop = *LOOPBACK, "--cluster=shop"
+    private = machine.daemon("private", *shop, f"--allow-user={GUEST}", user=OWNER, env=env)
     flags = ["--join", private.endpoint.replace("127.0.0.1", seed)] if seed else []
-    second = machine.daemon("second", *LOOPBACK, *flags, user=OWNER, env=env)
+    second = machine.daemon("second", *shop, *flags, user=OWNER, env=env)
     second.wait_for_log(ADOPTED)
-    assert admitted_users(machine, second) == [0, OWNER]
+    assert admitted_users(machine, second) == [0, OWNER, GUEST]
     private.stop()
-    third = machine.daemon("third", *LOOPBACK, "--join", second.endpoint, user=OWNER)
-    assert admitted_users(machine, third) == [0, OWNER]
+    third = machine.daemon("third", *shop, "--join", second.endpoint, user=OWNER)
+    assert admitted_users(machine, third) == [0, OWNER, GUEST]
 
 
 @pytest.mark.ci
@@ -81,9 +83,10 @@ def test_the_daemon_of_an_allowed_user_adopts_the_users_unless_it_chooses_its_ow
 @pytest.mark.ci
 def test_a_running_node_never_changes(machine):
     first = machine.daemon("first", *LOOPBACK, user=OWNER)
-    machine.daemon("private", *LOOPBACK, "--private", "--join", first.endpoint, user=OWNER)
+    joining = *LOOPBACK, "--join", first.endpoint
+    machine.daemon("private", *joining, f"--allow-user={GUEST}", user=OWNER)
     first.wait_until(lambda: "private" in machine.members("--node", first.endpoint))
-    assert admitted_users(machine, first) == EVERYBODY
+    assert admitted_users(machine, first) == [0, OWNER]
 
 
 @pytest.mark.ci
@@ -93,10 +96,12 @@ def test_a_private_node_that_is_not_joined_is_not_followed(lan):
     seed = here.daemon("seed", "--listen=tcp://127.0.0.1:7420", user=OWNER, **options)
     same_port = "--listen=tcp://127.0.0.2:7420", f"--allow-user={OWNER}"
     here.daemon("same-port", *same_port, user=STRANGER, **options)
-    here.daemon("other-cluster", *LOOPBACK, "--private", "--cluster=other", user=OWNER, **options)
-    here.daemon("no-beacon", *LOOPBACK, "--private", "--no-beacon", user=OWNER, **options)
+    shared = *LOOPBACK, f"--allow-user={GUEST}"
+    here.daemon("other-cluster", *shared, "--cluster=other", user=OWNER, **options)
+    here.daemon("no-beacon", *shared, "--no-beacon", user=OWNER, **options)
+    here.daemon("other-installation", *shared, user=OWNER, **options)
     new = here.daemon("new", *LOOPBACK, "--join", seed.endpoint, user=OWNER, **options)
-    assert admitted_users(here, new) == EVERYBODY
+    assert admitted_users(here, new) == [0, OWNER]
     assert ADOPTED not in new.log()
 
 

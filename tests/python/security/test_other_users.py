@@ -30,8 +30,7 @@ def admitted_users(machine, endpoint):
 @pytest.mark.parametrize(
     ("flags", "users"),
     [
-        ([], [0, OWNER, GUEST, STRANGER]),
-        (["--private"], [0, OWNER]),
+        ([], [0, OWNER]),
         ([f"--allow-user={GUEST}"], [0, OWNER, GUEST]),
         ([f"--allow-user={GUEST}", f"--allow-user={STRANGER}"], [0, OWNER, GUEST, STRANGER]),
     ],
@@ -66,7 +65,7 @@ def test_the_configuration_file_makes_a_daemon_private(machine, line, users):
 @pytest.mark.parametrize(
     ("options", "users"),
     [
-        ({"private": True}, [0]),
+        ({}, [0]),
         ({"allow_users": str(GUEST)}, [0, GUEST]),
         ({"allow_users": [str(OWNER), str(GUEST)]}, [0, OWNER, GUEST]),
     ],
@@ -84,25 +83,33 @@ def test_an_unknown_user_is_named(machine):
 
 
 def test_a_refused_job_is_not_stored(machine):
-    _, node = start(machine, "--private")
+    _, node = start(machine)
     machine.run("job", "add", "refused", *node, user=STRANGER, code=1)
     machine.run("job", "add", "stored", *node, user=OWNER)
     listed = machine.run("job", "list", *node, user=OWNER).stdout
     assert "stored" in listed and "refused" not in listed
 
 
-def test_without_the_flags_each_other_user_gets_in_with_one_warning(machine):
+def test_the_refusal_and_the_log_name_the_flag_that_admits_the_user(machine):
     daemon, node = start(machine)
-    for user in OWNER, 0, GUEST, GUEST, STRANGER, GUEST:
-        machine.run("job", "add", "work", *node, user=user)
+    for user in GUEST, STRANGER, GUEST:
+        refused = machine.run("job", "add", "work", *node, user=user, code=1)
+        assert f"--allow-user {user}" in refused.stderr
     daemon.stop()
     warnings = [line for line in daemon.stderr.lines() if "--allow-user" in line]
     assert len(warnings) == 2
     assert str(GUEST) in warnings[0] and str(STRANGER) in warnings[1]
 
 
+def test_a_node_of_root_joins_the_daemon_of_any_user(machine):
+    daemon, _ = start(machine)
+    with headrace.Node(join=daemon.endpoint) as node:
+        node.jobs.add("work")
+        assert admitted_users(machine, node.endpoint) == [0, OWNER]
+
+
 def test_another_user_never_gets_what_allow_exec_grants(machine):
-    _, node = start(machine, "--allow-exec")
+    _, node = start(machine, "--allow-exec", f"--allow-user={STRANGER}")
     for action in ["exec", "command=true"], ["log", f"file={machine.home(OWNER)}/events.log"]:
         refused = machine.run("register", "add", "theirs", *action, *node, user=STRANGER, code=None)
         assert refused.returncode != 0 and "another user" in refused.stderr
@@ -123,11 +130,14 @@ def test_the_node_of_another_user_cannot_join_a_private_daemon(machine):
 
 
 @pytest.mark.slow
-def test_a_command_warns_if_the_default_node_belongs_to_another_user(lan):
+def test_a_command_refuses_a_default_node_of_another_user(lan):
     here, _ = lan
-    endpoint = here.daemon("a", user=OWNER).endpoint
-    for user in GUEST, 0:
-        assert f"belongs to user {OWNER}" in here.run("job", "add", "work", user=user).stderr
+    endpoint = here.daemon("a", f"--allow-user={GUEST}", user=OWNER).endpoint
+    for user in GUEST, 0, STRANGER:
+        refusal = here.run("job", "add", "work", user=user, code=1).stderr
+        assert f"belongs to the user {OWNER}" in refusal and f"--node {endpoint}" in refusal
+        assert (f"--allow-user {user}" in refusal) == (user == STRANGER)
+    assert "work" not in here.run("job", "list", user=OWNER).stdout
     assert here.run("members", user=OWNER).stderr == ""
     assert here.run("members", "--node", endpoint, user=GUEST).stderr == ""
     assert here.run("members", env={"HEADRACE_NODE": endpoint}, user=GUEST).stderr == ""
@@ -143,14 +153,14 @@ WORKER = "-m", "headrace", "worker", "shop:app", "--cluster", "other"
 
 
 @pytest.mark.slow
-def test_python_warns_once_if_the_default_node_belongs_to_another_user(lan):
+def test_python_refuses_a_default_node_of_another_user(lan):
     here, _ = lan
     endpoint = here.daemon("a", user=OWNER).endpoint
     (here.home() / "shop.py").write_text(
         "import headrace\napp = headrace.App('shop')\n@app.task\ndef work(): pass\n"
     )
 
-    def warnings(*arguments, code=0):
+    def refusals(*arguments, code=0):
         done = subprocess.run(
             [*here.enter, sys.executable, *arguments],
             env={name: text for name, text in os.environ.items() if name != "HEADRACE_NODE"},
@@ -161,16 +171,16 @@ def test_python_warns_once_if_the_default_node_belongs_to_another_user(lan):
             check=False,
         )
         assert done.returncode == code, done.stderr
-        return done.stderr.count(f"belongs to user {OWNER}")
+        return done.stderr.count(f"belongs to the user {OWNER}")
 
-    assert warnings("-c", TWO_CLIENTS.format(repr(endpoint))) == 0
-    assert warnings(*WORKER, "--node", endpoint, code=1) == 0
-    assert warnings(*WORKER, code=1) == 1
-    assert warnings("-c", TWO_CLIENTS.format(None)) == 1
+    assert refusals("-c", TWO_CLIENTS.format(repr(endpoint))) == 0
+    assert refusals(*WORKER, "--node", endpoint, code=1) == 0
+    assert refusals(*WORKER, code=1) == 1
+    assert refusals("-c", TWO_CLIENTS.format(None), code=1) == 1
 
 
 @pytest.mark.parametrize("user", [0, SERVICE])
-def test_a_command_does_not_warn_about_the_daemon_of_a_service(lan, user):
+def test_a_command_uses_the_daemon_of_a_service(lan, user):
     here, _ = lan
-    here.daemon("a", user=user)
+    here.daemon("a", f"--allow-user={GUEST}", user=user)
     assert here.run("members", user=GUEST).stderr == ""
