@@ -183,7 +183,10 @@ std::optional<Deletion> History::exceeded_share() const {
   const Total& results = totals_[kSucceeded];
   if (results.jobs <= 1) return {};  // The newest result stays, however large it is.
   if (results.jobs > usual_.all_succeeded_count) return Deletion::kMemory;
-  const auto free = std::max<std::uint64_t>(spare_bytes_, limits::kResultsOnFullDisk);
+  // The space that the add of the largest job needs does not count as free.
+  constexpr std::uint64_t kLargestAdd = 2 * limits::kJobPayloadBytes;
+  constexpr std::uint64_t kLeastSpare = kLargestAdd + limits::kResultsOnFullDisk;
+  const auto free = std::max(spare_bytes_, kLeastSpare) - kLargestAdd;
   if (results.bytes > std::min(usual_.all_succeeded_bytes, free)) return Deletion::kDisk;
   return {};
 }

@@ -125,6 +125,8 @@ authority, as with `--authority`. |
 | `HEADRACE_ALLOW_PLAIN_AUTHORITY` | All | The value `1` lets jobs run beside an \
 [authority without a passphrase](../operations/security.md#protect-the-authority), and turns off \
 the question for a new authority's passphrase. |
+| `HEADRACE_ALLOW_NO_VOLUME` | All | The value `1` allows a store in a \
+[container's](../operations/containers.md) own file system, where it is lost with the container. |
 | `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
 | `HEADRACE_BEACON` | All | The UDP port of the [discovery beacon](../operations/network.md), or \
 `off`. The default is 7420. A port given in the node's options takes precedence. The pytest \

@@ -63,17 +63,32 @@ def test_the_console_takes_a_mounted_secret(store, tmp_path, mode, group, mount,
             assert process.wait() == 1 and "chmod 600" in process.log()
 
 
-@pytest.mark.parametrize("file_system", ["overlay", "volume"])
-def test_a_store_without_a_volume_warns(tmp_path: Path, file_system: str) -> None:
-    script = """
+@pytest.mark.parametrize(
+    ("file_system", "variable", "outcome"),
+    [
+        ("overlay", "", "refused"),
+        ("overlay", "TMPDIR=$0/overlay", "warned"),
+        ("overlay", "HEADRACE_ALLOW_NO_VOLUME=1", "silent"),
+        ("volume", "", "silent"),
+    ],
+)
+def test_a_new_store_needs_a_volume(
+    tmp_path: Path, file_system: str, variable: str, outcome: str
+) -> None:
+    script = f"""
         mount -t tmpfs none "$0"; cd "$0"; mkdir lower upper work overlay volume
         mount -t overlay none -o lowerdir=lower,upperdir=upper,workdir=work overlay
+        export TMPDIR="$0/volume" {variable}
         exec "$@"
     """
     daemon = PROGRAM, "node", "--data", f"{file_system}/store", "--listen", ANY_PORT
     container = "unshare", "--mount", "--pid", "--fork", "sh", "-ec", script, tmp_path
     with Process([*container, *daemon]) as process:
+        if outcome == "refused":
+            assert process.wait() != 0
+            assert "HEADRACE_ALLOW_NO_VOLUME=1" in process.log()
+            return
         process.wait_for_log("store.created")
-        if file_system == "overlay":  # Another thread writes the warning.
+        if outcome == "warned":  # Another thread writes the warning.
             process.wait_for_log("store.not_on_volume")
-        assert ("store.not_on_volume" in process.log()) == (file_system == "overlay")
+        assert ("store.not_on_volume" in process.log()) == (outcome == "warned")

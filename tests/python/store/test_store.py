@@ -47,7 +47,7 @@ def test_results_are_kept_for_as_long_and_as_many_as_asked_for(tmp_path):
             assert jobs[-1].result(20) == n
         wait_for(lambda: len(node.jobs.find()) <= 4)
         assert jobs[-1].result(20) == 9
-        with pytest.raises(headrace.NotFound, match="keep_results"):
+        with pytest.raises(headrace.NotFound, match="newer jobs have replaced it"):
             jobs[0].result(20)
     with headrace.Node(data=tmp_path, keep_results=0.001) as node:
         node.jobs.add("none")
