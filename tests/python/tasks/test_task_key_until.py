@@ -1,4 +1,4 @@
-"""key_until="done" does not order the parts of its job, so such a workflow causes one warning."""
+"""The options of an added workflow cover its parts, or the workflow is refused."""
 
 import asyncio
 import json
@@ -7,9 +7,8 @@ from contextlib import closing
 
 import headrace
 import pytest
-from commands import say
 from headrace import WorkflowSpec, aio, outbox
-from waiting import wait_for
+from processes import run
 
 HELD = {"key": "tenant", "key_until": "done"}
 SPEC = WorkflowSpec({"topic": "book", **HELD}, [WorkflowSpec({"topic": "fetch"})])
@@ -46,11 +45,6 @@ def with_asyncio(owner):
     asyncio.run(add())
 
 
-def with_handler(owner):
-    owner.consume("plan", lambda job: job.add_workflow(workflow=SPEC))
-    owner.jobs.add("plan").result(60)
-
-
 def with_transaction(owner):
     with owner.transaction() as transaction:
         transaction.add_workflow(SPEC)
@@ -67,20 +61,16 @@ def with_inner_parent(owner):
 
 
 @pytest.mark.parametrize(
-    "add", [with_task, with_jobs, with_asyncio, with_outbox, with_inner_parent]
+    "add", [with_task, with_jobs, with_asyncio, with_transaction, with_outbox, with_inner_parent]
 )
-def test_an_added_workflow_warns_at_the_callers_line(owner, add):
-    with pytest.warns(RuntimeWarning, match="returns the workflow") as caught:
+def test_a_parent_cannot_hold_its_key_for_its_parts(owner, add):
+    with pytest.raises(headrace.Invalid, match="returns the workflow"):
         add(owner)
-    assert [one.filename for one in caught] == [__file__]
+    assert owner.jobs.count() == 0
 
 
-def logged(caplog):
-    code = "workflow.parts_not_ordered"
-    return [one.message for one in caplog.records if getattr(one, "headrace_code", "") == code]
-
-
-def with_sql(owner, path):
+def test_a_relay_refuses_such_a_row(owner, tmp_path):
+    path = tmp_path / "app.db"
     lines = [{"topic": "book", **HELD}, {"topic": "fetch", "parent": 1}]
     with closing(sqlite3.connect(path)) as db, db:
         outbox.create(db)
@@ -89,23 +79,36 @@ def with_sql(owner, path):
             ["\n".join(map(json.dumps, lines))],
         )
     outbox.Relay(owner, f"sqlite:{path}").once()
+    with closing(sqlite3.connect(path)) as db:
+        [(state, error)] = db.execute("SELECT state, error FROM headrace_outbox")
+    assert state == "DEAD" and "cannot order the parts of 'book'" in error
 
 
-def test_a_handler_a_transaction_and_a_relay_log_the_warning(owner, tmp_path, caplog):
-    with_handler(owner)
-    with_transaction(owner)
-    with_sql(owner, tmp_path / "app.db")
-    wait_for(lambda: len(logged(caplog)) == 3)
-    assert all("the parts of book" in message for message in logged(caplog))
+def test_the_command_refuses_such_a_workflow(owner):
+    words = "job add fetch --then book --key tenant --key-until done --node"
+    added = run(*words.split(), owner.endpoint, code=None)
+    assert added.returncode != 0 and "cannot order the parts of 'book'" in added.stderr
 
 
-def test_the_command_warns(owner):
-    added = say(owner, "job add fetch --then book --key tenant --key-until done")
-    assert added.stderr.count("does not order the parts of book") == 1
-
-
-def test_a_job_that_returns_a_workflow_causes_no_warning(owner, caplog):
+def test_a_job_that_returns_a_workflow_can_hold_its_key(owner):
     owner.consume(["fetch", "book"], lambda job: None)
     owner.consume("plan", lambda job: WorkflowSpec({"topic": "book", "deadline": "1h"}, SPEC.parts))
     owner.jobs.add_workflow(WorkflowSpec({"topic": "plan", **HELD})).result(60)
-    assert logged(caplog) == []
+
+
+def test_the_delay_of_a_workflow_holds_back_its_parts(owner):
+    with closing(headrace.App("books", node=owner.endpoint)) as app:
+        first, second, last, alert = (
+            app.task(lambda _: None, name=name) for name in ("first", "second", "last", "alert")
+        )
+
+        def delayed_topics(workflow):
+            jobs = owner.jobs.find(tag=f"workflow:{workflow.enqueue().id}")
+            return {job.topic for job in jobs if job.not_before}
+
+        chain = first.bind(0).then(second)
+        later = chain.using(delay="1h")
+        assert delayed_topics(later.on_error(alert).using(priority=1)) == {"first", "second"}
+        assert delayed_topics(later.then(last)) == {"first", "second"}
+        assert delayed_topics(later.using(delay=None)) == set()
+        assert delayed_topics(chain.then(last.using(delay="1h"))) == {"last"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import (
     TYPE_CHECKING,
@@ -162,7 +161,7 @@ class Workflow(Generic[R_co]):
                 "on_error(): a job can have only one error handler, and a handler can have none; "
                 "let the handler enqueue further jobs"
             )
-        spec = WorkflowSpec(spec.job, spec.parts, on_failure=spec.on_failure, on_error=handler.job)
+        spec = WorkflowSpec(**{**vars(spec), "on_error": handler.job})
         return Workflow(self._root, spec, self._db, self._now)
 
     def using(
@@ -170,29 +169,27 @@ class Workflow(Generic[R_co]):
     ) -> Workflow[R_co]:
         """Returns a copy whose last job has other `JobOptions`.
 
-        `db` and `now` work as in `Task.using()`, and apply to all jobs of the workflow. So does
-        `deadline`. `delay` and `not_before` cause a warning if the last job has parts, because the
-        parts start at once. To hold back every job, pass these options to `enqueue()`.
+        `db` and `now` work as in `Task.using()`, and apply to all jobs of the workflow. So do
+        `deadline`, `delay` and `not_before`. To delay only one step, pass `task.using(delay=...)`
+        to `then()`. A workflow whose last job has parts cannot be added with `key_until="done"`.
         """
         check_keywords("using", options, USING_KEYWORDS)
         db, now = self._db if db is None else db, self._now if now is None else now
         check_db_or_now(db, now)
-        root = self._root._replace(options=merge_job_options(self._root.options, options))
         old = self._spec
-        if old.parts and (options.get("delay") or options.get("not_before")):
-            name = "delay" if options.get("delay") else "not_before"
-            message = (
-                f"using({name}=...) holds back only the last job, {root.topic}, and its parts "
-                f"start at once; call enqueue({name}=...) to hold back every job, or "
-                f"then(task.using({name}=...)) to hold back one step"
-            )
-            warnings.warn(message, RuntimeWarning, stacklevel=2)
+        changes: dict[str, Any] = dict(options)
+        start = {}  # The options that hold back the parts too.
+        if old.parts:
+            start = {name: changes.pop(name) for name in ("delay", "not_before") if name in changes}
+            merge_job_options({}, start)  # Raises Invalid where the mistake is made.
+            changes |= dict.fromkeys(start)  # They replace the options of the last job.
+        root = self._root._replace(options=merge_job_options(self._root.options, changes))
         job = root.job(old.job["params"] or {})
         if "id" in job:
             job["params"] = with_digest(job["params"], old.job.get("payload", b""))
         if "payload" in old.job:
             job["payload"] = old.job["payload"]
-        spec = WorkflowSpec(job, old.parts, on_failure=old.on_failure, on_error=old.on_error)
+        spec = WorkflowSpec(**{**vars(old), "job": job, **start})
         return Workflow(root, spec, db, now)
 
     def enqueue(
@@ -241,7 +238,8 @@ class Workflow(Generic[R_co]):
         deadline: datetime | Seconds | None,
     ) -> WorkflowSpec:
         spec = WorkflowSpec(**vars(self._spec))
-        spec.delay, spec.not_before = delay, not_before
+        if delay is not None or not_before is not None:
+            spec.delay, spec.not_before = delay, not_before
         if deadline is not None:
             spec.job = dict(spec.job, deadline=deadline)
         return spec

@@ -82,6 +82,9 @@ class QueuedJob:
         hidden = CORRECTIONS, PARTS, AFTER_FAILURE
         self.params = {name: value for name, value in self._params.items() if name not in hidden}
         self.options = {name: value for name, value in options.items() if name != "payload"}
+        # What a repeated add must have in common with this one. A root also has that of its parts.
+        self._content = [(topic, repr(self.params), b"" if is_packed(params) else self._payload)]
+        self._is_past_window = False  # Of `unique_for`. Time passes only in eager mode.
         self.state = "QUEUED"
         self.attempts = 0
         self.error = None

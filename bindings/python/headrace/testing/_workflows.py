@@ -26,10 +26,13 @@ def make_jobs(
     make = partial(make_job, find_task=find_task)
     root = make(workflow.job)
     name = root.id if returned_by is None else returned_by._workflow or returned_by.id
-    start = {"delay": workflow.delay, "not_before": workflow.not_before}
-    pending = [(workflow, root)]
+    pending: list[tuple[WorkflowSpec, QueuedJob, dict[str, Any]]] = [(workflow, root, {})]
     while pending:
-        spec, job = pending.pop()
+        spec, job, start = pending.pop()
+        if spec.delay or spec.not_before:
+            start = {"delay": spec.delay, "not_before": spec.not_before}
+        if job is not root:
+            root._content += job._content
         job._workflow = name
         if start.keys().isdisjoint(job.options):  # A test can assert on these options.
             job.options |= {option: value for option, value in start.items() if value}
@@ -39,7 +42,7 @@ def make_jobs(
             handler._workflow, handler._wait = handler.id, Wait([job], "on_error")
         if spec.parts:
             wait_for(job, Wait([make(part.job) for part in spec.parts], spec.on_failure))
-            pending += zip(spec.parts, parts_of(job), strict=True)
+            pending += [(*one, start) for one in zip(spec.parts, parts_of(job), strict=True)]
     return root
 
 
