@@ -22,7 +22,7 @@ class TaskOptions(_CommonJobOptions, total=False):
     """The keyword options of `App.task()`, where `None` selects the default.
 
     The options that `JobOptions` also has apply to each job that the task enqueues. The attempts,
-    the time limits, the queue and the priority also apply to a job that is added by its topic.
+    time limits, queue, priority and keys also apply to a job that is added by its topic.
     `key` and `unique` can be templates over the arguments, such as `"{order}"`.
     """
 
@@ -103,6 +103,9 @@ _DEPENDENT_OPTIONS = {
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
+# The same holds for the keys, and a job that gets a key also gets that key's options.
+KEY_OPTIONS = {"key": ("key_until",), "unique": _DEPENDENT_OPTIONS["unique"]}
+_FROM_OWNER = (*DECLARED_OPTIONS, *KEY_OPTIONS)
 FAILURE_HOOK_KEYWORDS = sorted(FailureHookOptions.__optional_keys__)
 _OWN_OPTIONS_TAG = "headrace.own-options"  # kOwnOptionsTag in core/queue/task_table.h
 
@@ -222,7 +225,7 @@ def with_tag(options: Mapping[str, Any], tag: str) -> dict[str, Any]:
 
 def options_to_send(declared: Mapping[str, Any], options: Mapping[str, Any]) -> Mapping[str, Any]:
     """Keeps the owner node from restoring a declared option that the caller has removed."""
-    if any(name in declared and name not in options for name in DECLARED_OPTIONS):
+    if any(name in declared and name not in options for name in _FROM_OWNER):
         return with_tag(options, _OWN_OPTIONS_TAG)
     return options
 

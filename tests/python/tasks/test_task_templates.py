@@ -17,6 +17,7 @@ from task_types import Color, Line, Order
 from waiting import wait_for
 
 NOON = datetime(2027, 1, 2, 13, tzinfo=timezone(timedelta(hours=1)))
+OWN = {"tags": ["headrace.own-options"]}
 
 
 def make_app(node=None):
@@ -63,17 +64,17 @@ def test_using_replaces_a_template_with_a_literal(headrace_app):
     charge.using(key=None, unique_for=60).enqueue(2)
     assert [job.options for job in headrace_app.jobs] == [
         {"key": "customer-guest", "unique": "{order}"},
-        {"unique": "2", "unique_for": 60},
+        {"unique": "2", "unique_for": 60, **OWN},
     ]
     assert charge.enqueue(2).existed
 
 
 def test_removing_the_unique_key_removes_its_options(headrace_app):
     _, charge = make_app()
-    timed = charge.using(key=None, unique_for=60, unique_after="success")
+    timed = charge.using(key=None, unique_for=60, unique_after="any")
     timed.using(unique=None).enqueue(1)
     timed.using(unique_for=None).enqueue(2)
-    assert [job.options for job in headrace_app.jobs] == [{}, {"unique": "2"}]
+    assert [job.options for job in headrace_app.jobs] == [OWN, {"unique": "2", **OWN}]
 
 
 def test_a_step_of_a_workflow_has_the_key_of_its_own_arguments(headrace_app):
@@ -111,7 +112,7 @@ def test_a_schedule_fills_in_the_defaults(node):
         ("{value}", None, None, "None"),
         ("{value:%d %H}", datetime, NOON, "02 13"),
         ("{value}", str, "{value}", "{value}"),
-        ('{"id": {value}} {} {0} {other}', int, 7, '{"id": 7} {} {0} {other}'),
+        ('{"id": {value}} {} {0}', int, 7, '{"id": 7} {} {0}'),
         ("{value}", str, "x" * 255, "x" * 255),
         ("{value}", str, "x" * 256, hashlib.sha256(b"x" * 256).hexdigest()),
         ("{value}", str, "", hashlib.sha256(b"").hexdigest()),
@@ -145,10 +146,10 @@ def test_a_field_without_a_stable_text_is_refused(headrace_app, template, messag
     assert not headrace_app.jobs
 
 
-def test_a_field_that_names_no_parameter_stays_and_is_reported(headrace_app, caplog):
-    headrace.App("shop").task(lambda order: None, name="shop.ship", key="{ordr}").enqueue(7)
-    assert headrace_app.jobs[0].options == {"key": "{ordr}"}
-    assert "no parameter for the field {ordr} in its option key" in caplog.text
+@pytest.mark.parametrize("option", ["key", "unique"])
+def test_a_field_that_names_no_parameter_is_refused_at_the_decorator(option):
+    with pytest.raises(headrace.Invalid, match=r"\{ordr\}, which names no parameter.* are order;"):
+        headrace.App("shop").task(lambda order: None, name="shop.ship", **{option: "{ordr}"})
 
 
 def test_an_argument_that_a_decorator_supplies_does_not_shift_the_others(headrace_app):

@@ -21,7 +21,7 @@ exceeds_params: Callable[[Params], bool] = _native._exceeds_params
 
 _IN_PAYLOAD = {"as": "payload"}
 # The owner expects PARTS to be the last parameter, and "#" sorts before "$".
-_DIGEST = "#digest"  # When an ID is reused, the owner compares only the size of the payloads.
+_DIGEST = "#digest"  # Unlike the payload, it is the same for each order of the dicts.
 _OVERFLOW = "#payload"  # A result can be slightly larger than a payload, and so can the arguments.
 _PAYLOAD_BYTES = 16 << 20  # limits::kJobPayloadBytes
 

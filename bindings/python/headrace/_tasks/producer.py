@@ -36,6 +36,9 @@ Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
 class TaskProducer(Generic[P, R_co]):
     """The base of `Task`, which holds the options of the jobs and enqueues them."""
 
+    # The keys of a Django task that this task runs. Their fields name no parameter of the job.
+    _wrapped_keys: Mapping[str, Any] | None = None
+
     def __init__(
         self, signature: Signature, topic: str, options: Mapping[str, Any], route: _ChooseRoute
     ) -> None:

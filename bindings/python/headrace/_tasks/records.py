@@ -14,15 +14,15 @@ from typing import Any
 
 from .. import _headrace, _log
 from .._headrace import Closed, Error, Forbidden, Full, Node, NotFound, Unreachable
-from .._task_options import BACKOFF_KEYWORDS, DECLARED_OPTIONS
+from .._task_options import BACKOFF_KEYWORDS, DECLARED_OPTIONS, KEY_OPTIONS
 from .._threads import NativeThread, unpatched
 
 _native: Any = _headrace
 
 _PREFIX = "$task."  # kTaskRecords in core/queue/task_table.h
 _LONGEST_NAME = 255
-# Only an owner node applies these options, so no job carries them.
-_OWNER_OPTIONS = (*BACKOFF_KEYWORDS, "on_failure")
+# No job carries these options, or not in the same form.
+_OWNER_OPTIONS = (*BACKOFF_KEYWORDS, "on_failure", *KEY_OPTIONS)
 _CHECK_EVERY = 1.0
 # While nothing is pending, the interval grows by this factor, because each check calls the owner.
 _CHECK_WHEN_SETTLED = 5
@@ -95,7 +95,8 @@ def keep_checking(subject: str, check: Callable[[], bool], interval: float) -> N
 
 
 def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    declared = {name: options[name] for name in DECLARED_OPTIONS if name in options}
+    of_keys = [name for key, names in KEY_OPTIONS.items() if key in options for name in names]
+    declared = {name: options[name] for name in (*DECLARED_OPTIONS, *of_keys) if name in options}
     for_owner = {name: options[name] for name in _OWNER_OPTIONS if name in options}
     return dict(_native._row_options(declared)) | for_owner
 

@@ -53,8 +53,6 @@ class Templates:
 
         def text_of(field: re.Match[str]) -> str:
             name, path, rest = field.groups("")
-            if name not in self.parameters:
-                return field[0]
             if name in passed:
                 raise ValueError(
                     f"the workflow passes {name} later; set the option for this step with using()"
@@ -81,7 +79,7 @@ def find_templates(
     positions: Callable[[], Sequence[str]] | None = None,
     skip: int = 0,
 ) -> Templates | None:
-    """Returns None if no field names a parameter. The caller omits the first `skip` parameters."""
+    """Returns None without a field, or raises Invalid. The caller omits `skip` first parameters."""
     name = getattr(function, "__name__", type(function).__name__)
     parameters = named_parameters(function, skip)
     texts = {}
@@ -89,30 +87,35 @@ def find_templates(
         text = options.get(option)
         for field in _FIELD.finditer(text) if isinstance(text, str) else ():
             if field[1] not in parameters:
-                _warn_of_literal(name, option, field[0])
-            elif field[3] and not field[3].startswith(":"):
+                raise Invalid(
+                    f"{name}(): {option} has the field {field[0]}, which names no parameter and "
+                    f"would give all calls one key; the parameters are "
+                    f"{', '.join(parameters) or 'none'}; to keep the braces, pass {option} to "
+                    "using()"
+                )
+            if field[3] and not field[3].startswith(":"):
                 raise Invalid(
                     f"{name}(): {option} has the invalid field {field[0]}; write it as {{name}}, "
                     "{name.attribute}, {name[item]} or {name:format}"
                 )
-            else:
-                texts[option] = field.string
+            texts[option] = field.string
     if not texts:
         return None
     return Templates(name, texts, parameters, positions or (lambda: positional_names(parameters)))
 
 
-def _warn_of_literal(function_name: str, option: str, field: str) -> None:
-    from .. import _log  # noqa: PLC0415 - logging is slow to import
+def for_owner(text: str, is_plain: Callable[[str], bool]) -> dict[str, Any]:
+    """Returns the KeyTemplate of core/queue/task_table.h for an option of a decorator.
 
-    _log.warning(
-        "task.literal_field",
-        "%s() has no parameter for the field %s in its option %s, so that field is the same for "
-        "all calls; correct the name, or pass the option to using() to keep the braces",
-        function_name,
-        field,
-        option,
-    )
+    `is_plain` says whether an owner finds the text of a field in the parameter with that name.
+    """
+    pieces, end = [], 0
+    for field in _FIELD.finditer(text):
+        if field[2] or field[3] or not is_plain(field[1]):
+            return {"template": text}
+        pieces += [text[end : field.start()], field[1]]
+        end = field.end()
+    return {"template": text, "pieces": [*pieces, text[end:]]}
 
 
 def _follow(value: Any, path: str) -> Any:

@@ -15,6 +15,8 @@ from .corrections import KEY, move_from_parameter, move_to_parameter
 from .decorators import Supplied, supplied_arguments
 from .metadata import in_order, with_order
 from .passing import PARTS
+from .scalars import Choice, Enumeration
+from .unions import Nullable
 
 _BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _BY_NAME = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
@@ -93,6 +95,16 @@ class Parameters:
     def positions(self) -> Sequence[str]:
         """The names of the parameters that a caller's positional arguments belong to."""
         return self._positions
+
+    def has_one_spelling(self, name: str) -> bool:
+        """Whether a stored string or integer is the argument itself, unlike that of a UUID."""
+        converter = self._converters[name]
+        if isinstance(converter, Nullable):
+            converter = converter.other
+        if isinstance(converter, Enumeration):
+            return all(type(member.value) in (str, int) for member in converter.cls)
+        names = set(converter.name.split(" | "))
+        return isinstance(converter, Choice) or names <= {"str", "int", "None", "Any"}
 
     def _begins_with_unusable(self) -> bool:
         if not self._positions:

@@ -93,6 +93,8 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
         # A function has one topic, and therefore one schedule.
         if shared := {name: value for name, value in checked.items() if name not in own}:
             function = getattr(task, "func", task)
+            if may_have_templates(shared):  # Raises Invalid here, and not at the first enqueue.
+                find_templates(function, shared, skip=int(getattr(task, "takes_context", False)))
             setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **shared})
         return cast(_Decorated, _copy_with(task, own)) if own else task
 

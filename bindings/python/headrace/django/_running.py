@@ -247,6 +247,7 @@ def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
     # A task of another backend can arrive through using(), but only that backend schedules it.
     options = backend.task_options(task) if task.backend == backend.alias else {}
     options.pop("not_before", None)
+    keys = {name: options[name] for name in TEMPLATE_KEYWORDS if name in options}
     if "schedule" in options:
         options.setdefault("tz", settings.TIME_ZONE)
         try:
@@ -266,6 +267,7 @@ def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
         make(task, partial(_Attempt, backend, task, watcher)), name=backend.topic(task), **options
     )
     defined.__module__ = task.func.__module__  # A worker notices an edit of this module.
+    defined._wrapped_keys = keys
     defined._read_arguments = partial(_calls.arguments_by_name, task)
 
 
