@@ -11,10 +11,9 @@ namespace {
 
 // The message does not name the other event's topic, which the caller may not be allowed to see.
 Error used_id(const EventRow& event) {
-  return {Code::kInvalid, "the event at " + shown(event.topic) + " was not stored: its id " +
-                              event.id.hex() +
+  return {Code::kInvalid, "the id " + event.id.hex() +
                               " belongs to an event with another topic, other parameters or "
-                              "another payload; give each event its own id or idempotency key"};
+                              "another payload: give each event its own id or idempotency key"};
 }
 
 }  // namespace

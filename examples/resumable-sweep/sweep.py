@@ -31,7 +31,7 @@ def load_model() -> Iterator[None]:
 
 
 # For a week, an enqueue with the same arguments returns the first job, unless that has failed.
-@app.task(queue="gpu", unique="{rate}/{depth}", unique_for="7d", unique_after="success")
+@app.task(queue="gpu", unique="{rate}/{depth}", unique_for="7d")
 def evaluate(rate: float, depth: int) -> float:
     return models[0].loss(rate, depth)
 

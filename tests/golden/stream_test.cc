@@ -37,7 +37,7 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   same("call_transact_follows", call::Transact{.level = Level::kOs, .items = "x", .follows = 4});
   same("call_transact_announced",
        call::Transact{.level = Level::kOs, .items = "x", .announced = "y"});
-  const Committed committed{{{kEvent, Level::kOs, 2}, {kEvent, Level::kOs, 0, true, true, true}}};
+  const Committed committed{{{kEvent, Level::kOs, 2}, {kEvent, Level::kOs, 0, true, true}}};
   CHECK(to_hex(call::to_body(committed)) == to_hex(golden("committed_body")));
   same("call_add_follows", call::AddJobs{.follows = 4});
   same("call_add_joined", call::AddJobs{.joined = true});

@@ -68,9 +68,9 @@ class _CommonJobOptions(TypedDict, total=False):
     unique_until: Literal["done", "started"] | None
     """When the job releases its `unique` key, `"done"` by default."""
     unique_for: Seconds | None
-    """Holds the `unique` key for this long after the job is added, instead of `unique_until`."""
+    """Also holds the `unique` key after the job has finished, until this long after its add."""
     unique_after: Literal["any", "success"] | None
-    """With `"success"`, a job that ends in another state releases its key before `unique_for`."""
+    """Which ends keep the key for `unique_for`: only a `"success"` (default), or `"any"`."""
     time_limit: Seconds | None
     """An attempt fails after this long. Its thread is not killed."""
     soft_time_limit: Seconds | None

@@ -476,12 +476,10 @@ def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node,
 
 
 @pytest.mark.slow
-def test_a_different_event_that_is_published_under_a_used_id_gets_a_warning(node, caplog):
+def test_a_different_event_that_is_published_under_a_used_id_is_refused(node):
     node.register("order", lambda event: None, durable="billing")
     id = uuid.uuid4().hex
     node.publish("order.made", durable=True, require=1, id=id)
     again = "--durable", "--id", id, "--node", node.endpoint
     assert run("pub", "order.made", *again).stderr == ""
-    assert "belongs to a different event" in run("pub", "order.paid", *again).stderr
-    wait_for(lambda: f"'order.paid' was not stored, because its id {id}" in caplog.text)
-    assert node.publish("order.paid", durable=True, id=id).repeated
+    assert "belongs to an event with" in run("pub", "order.paid", *again, code=2).stderr

@@ -206,7 +206,7 @@ def test_an_idempotency_key_keeps_a_given_id_and_covers_durable_events(shop, pee
     }
     shop.call("/v1/events", event | {"payload": "other"}, headers=key, status=400)
     other = {"events": [event | {"payload": "other", "id": first["id"]}]}
-    assert shop.call("/v1/transactions", other)["events"][0]["differs"]
+    shop.call("/v1/transactions", other, status=400)
     last = shop.call("/v1/events", event)
     assert [events.get(timeout=DEADLINE).id for _ in range(2)] == [first["id"], last["id"]]
 

@@ -5,6 +5,7 @@ import queue
 import sys
 import threading
 import time
+from contextlib import ExitStack
 
 import headrace
 import pytest
@@ -67,6 +68,39 @@ def test_a_worker_keeps_deadlines_while_its_owner_is_paused(tmp_path):
         owner.resume()
         assert [finished(job).state for job in jobs] == ["STOPPED"] * 3
         assert len(began) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("absence", ["pause", "restart"])
+def test_a_success_before_the_deadline_counts_although_the_owner_was_away(tmp_path, absence):
+    began, is_away = threading.Semaphore(0), threading.Event()
+
+    def handle(job):
+        began.release()
+        is_away.wait(DEADLINE)
+        if job.topic == "late":
+            wait_for(lambda: job.stopping)
+            is_past.set()
+        return headrace.WorkflowSpec({"topic": "part"}) if job.topic == "plans" else "done"
+
+    is_past, topics = threading.Event(), ["punctual", "plans", "late"]
+    with ExitStack() as stack:
+        owner = stack.enter_context(Daemon("--data", tmp_path))
+        worker = stack.enter_context(headrace.Node(join=[owner.endpoint]))
+        worker.consume(topics, handle, parallel=3)
+        worker.wait_ready(DEADLINE)
+        jobs = worker.jobs.add_many([{"topic": topic, "deadline": 3} for topic in topics])
+        assert all(began.acquire(timeout=DEADLINE) for _ in jobs)
+        owner.pause() if absence == "pause" else owner.kill()
+        is_away.set()
+        assert is_past.wait(DEADLINE)
+        if absence == "pause":
+            owner.resume()
+        else:
+            stack.enter_context(Daemon("--data", tmp_path, "--join", worker.endpoint))
+        assert jobs[0].result(DEADLINE) == "done"
+        assert [finished(job).state for job in jobs[1:]] == ["STOPPED"] * 2
+        assert {job.topic for job in worker.jobs.find(failed=True)} == {"plans", "late"}
 
 
 @pytest.mark.ci

@@ -161,7 +161,7 @@ def test_a_unique_key_is_free_after_its_time_and_after_any_end(node):
     ending(node.jobs.add("a", unique="expired", expires=0.05))
     for key in ("stopped", "dropped", "expired"):
         assert not node.jobs.add("a", unique=key).existed
-    node.jobs.add("a", unique="timed", unique_for=0.1)
+    node.jobs.stop(node.jobs.add("a", unique="timed", unique_for=0.1, unique_after="any").id)
     wait_for(lambda: not node.jobs.add("a", unique="timed").existed)
 
 

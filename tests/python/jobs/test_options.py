@@ -38,7 +38,7 @@ FORMS_OF_OPTION = {
     "max_attempts": [(3, [3, "3.0", "+3"]), ("unlimited", ["Unlimited", "forever", math.inf])],
     "level": [("os", ["os", "OS"])],
     "unique_until": [("started", ["started", "Started"])],
-    "unique_after": [("success", ["success", "Success"])],
+    "unique_after": [("any", ["any", "Any"])],
     "key_until": [("done", ["done", "Done"])],
 }
 

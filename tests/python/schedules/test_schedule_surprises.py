@@ -138,8 +138,7 @@ def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
     assert shown["outcome"] == ["unfinished"] and "SUCCEEDED" in shown["earlier run"][0]
 
 
-@pytest.mark.parametrize("release", [{"unique_until": "started"}, {"unique_for": 0.001}])
-def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node, release):
+def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node):
     started, end = queue.Queue(), threading.Event()
 
     def handle(job):
@@ -148,7 +147,7 @@ def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node, relea
             end.wait(60)
 
     node.consume(["sync", "other"], handle, parallel=3)
-    node.schedules.set("sync", NEVER_SOON, job="sync", unique="all", **release)
+    node.schedules.set("sync", NEVER_SOON, job="sync", unique="all", unique_until="started")
     try:
         first = node.schedules["sync"].run()
         assert started.get(timeout=60) == first.id

@@ -29,8 +29,7 @@ SCHEDULE = {"schedule"}
 OUTBOX = {"outbox", "outbox_root"}
 GATEWAY = {"gateway", "gateway_root"}
 NESTED = {"part", "returned"}
-PYTHON_ROOTS = {"root", "returned", "outbox_root"}
-ROOTS = {*PYTHON_ROOTS, "gateway_root"}
+ROOTS = {"root", "returned", "outbox_root", "gateway_root"}
 
 
 @dataclass(frozen=True)
@@ -225,10 +224,8 @@ TABLE = {
     "level memory": Row(
         {"level": "memory"}, is_at_least_as_durable, {*ROOTS, *NESTED, *OUTBOX}, EAGER
     ),
-    "delay": Row(
-        {"delay": "1h"}, is_an_hour_after_the_add("not_before"), warns=PYTHON_ROOTS | EAGER
-    ),
-    "not_before": stored_row("not_before", FAR, refused=SCHEDULE, warns=PYTHON_ROOTS | EAGER),
+    "delay": Row({"delay": "1h"}, is_an_hour_after_the_add("not_before"), warns=EAGER),
+    "not_before": stored_row("not_before", FAR, refused=SCHEDULE),
     "expires": Row({"expires": "1h"}, is_an_hour_after_the_add("expires"), warns=EAGER),
     "expires time": stored_row("expires", FAR, refused=SCHEDULE),
     "deadline": Row({"deadline": "1h"}, is_an_hour_after_the_add("deadline"), warns=EAGER),
@@ -236,13 +233,13 @@ TABLE = {
     "time_limit": Row({"time_limit": 0.01}, asks_to_stop("time_limit"), warns=EAGER),
     "soft_time_limit": Row({"soft_time_limit": 0.01}, asks_to_stop("soft_time_limit"), warns=EAGER),
     "key_until": Row(
-        {"key": own_key, "key_until": "done"}, holds_the_key_for_its_workflow, warns=ROOTS | EAGER
+        {"key": own_key, "key_until": "done"}, holds_the_key_for_its_workflow, ROOTS, EAGER
     ),
     "unique": unique_row({}, holds_unique_while_running(True)),
     "unique_until": unique_row({"unique_until": "Started"}, holds_unique_while_running(False)),
-    "unique_for": unique_row({"unique_for": "1h"}, holds_unique_after_a_failure(True)),
+    "unique_for": unique_row({"unique_for": "1h"}, holds_unique_after_a_failure(False)),
     "unique_after": unique_row(
-        {"unique_for": "1h", "unique_after": "success"}, holds_unique_after_a_failure(False)
+        {"unique_for": "1h", "unique_after": "any"}, holds_unique_after_a_failure(True)
     ),
     # Only using() has these options.
     "db": Row(

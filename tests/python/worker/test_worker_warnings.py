@@ -101,12 +101,6 @@ app.queues = {"week": {"keep": "7d"}, "routed": {"keep": "7d", "topics": ["far.>
 def pause() -> None:
     time.sleep(0.01)
 
-async def apause() -> None:
-    await asyncio.sleep(0.01)
-
-app.task(pause, name="brief", unique="a", unique_for=0.001)
-app.task(apause, name="async_brief", unique="a", unique_for=0.001)
-app.task(pause, name="ordered", unique="a", unique_for=0.001)
 app.task(pause, name="forgotten", unique="a", unique_for="7d")
 app.task(pause, name="kept", unique="a", unique_for="7d", queue="week")
 app.task(pause, name="far.kept", unique="a", unique_for="7d")
@@ -121,11 +115,6 @@ def test_a_worker_warns_of_unfitting_unique_windows_and_a_repeated_limit(site):
     assert "queue gpu" in line and "the last one, 2," in line
     [line] = logged(site, "task.unique_for_too_long")
     assert "task forgotten" in line and "{'default': {'keep': '7d'}}" in line
-
-    for topic in ["brief", "async_brief", "ordered", "kept"] * 2:
-        client.jobs.add(topic, key="k" if topic == "ordered" else None).result(DEADLINE)
-    topics = [line.split()[4] for line in logged(site, "task.unique_for_too_short")]
-    assert topics == ["brief", "async_brief"]
 
 
 KEYS = """
@@ -145,7 +134,7 @@ def test_a_worker_warns_where_the_keys_of_a_task_do_not_hold(site):
     worker, client = site.back_end(app="lab")
     client.jobs.add("local", key="a").result(DEADLINE)
     assert not logged(site, "task.keys_per_store") + logged(site, "task.key_missing")
-    first, second = (client.jobs.add("local") for _ in range(2))
+    first, second = (client.jobs.add("local", tags=["headrace.own-options"]) for _ in range(2))
     for job in (first, second):
         job.result(DEADLINE)
     [line] = logged(site, "task.key_missing")

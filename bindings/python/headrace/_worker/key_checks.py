@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
@@ -16,31 +15,25 @@ _DEFAULT_KEEP = "1d"  # The default of a node's `keep_results`.
 
 
 def watched_run(task: Task[Any, Any]) -> Callable[[RunningJob], object]:
-    """Returns the handler of a plain task. Only a task with keys pays for the checks."""
-    if not (checks := _checks_of(task)):
+    """Returns the handler of a plain task. Only a task with a key pays for the check."""
+    if (check := _key_check(task)) is None:
         return task.run_job
 
     def run(job: RunningJob) -> object:
-        try:
-            return task.run_job(job)
-        finally:
-            for check in checks:
-                check(job)
+        check(job)
+        return task.run_job(job)
 
     return run
 
 
 def watched_arun(task: Task[Any, Any]) -> Callable[[RunningJob], Awaitable[object]]:
     """The form of `watched_run()` for an async task."""
-    if not (checks := _checks_of(task)):
+    if (check := _key_check(task)) is None:
         return task.arun_job
 
     async def run(job: RunningJob) -> object:
-        try:
-            return await task.arun_job(job)
-        finally:
-            for check in checks:
-                check(job)
+        check(job)
+        return await task.arun_job(job)
 
     return run
 
@@ -48,10 +41,6 @@ def watched_arun(task: Task[Any, Any]) -> Callable[[RunningJob], Awaitable[objec
 def _declares(task: Task[Any, Any], option: str) -> bool:
     templates = task._encoder.templates
     return option in task.options or (templates is not None and option in templates.texts)
-
-
-def _checks_of(task: Task[Any, Any]) -> list[Callable[[RunningJob], None]]:
-    return [check for check in (_key_check(task), _window_check(task)) if check is not None]
 
 
 def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
@@ -63,10 +52,10 @@ def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
         if job.key is None and next(jobs_without_key) == 0:
             _log.warning(
                 "task.key_missing",
-                "job %s at %s has run without the ordering key that its task declares; only the "
-                "task's own enqueue applies key= and unique=, so a program that adds jobs by "
-                "their topic must pass these options, as in `headrace job add --key`; ignore this "
-                "warning if the job was enqueued with using(key=None)",
+                "job %s at %s runs without the ordering key that its task declares, because it "
+                "was added before a worker had declared that key; start the worker first, or pass "
+                "the key, as in `headrace job add --key`; ignore this warning if the job was "
+                "enqueued with using(key=None)",
                 job.id,
                 task.topic,
             )
@@ -76,30 +65,6 @@ def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
 
 def _window_of(task: Task[Any, Any]) -> float:
     return _to_seconds(task.options.get("unique_for", 0), "unique_for")
-
-
-def _window_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
-    if not (window := _window_of(task)):
-        return None
-    late_jobs = itertools.count()
-
-    def check(job: RunningJob) -> None:
-        age = time.time() - job.added.timestamp()
-        # An ordering key keeps a second job from running at the same time.
-        if age > window and job.key is None and next(late_jobs) == 0:
-            _log.warning(
-                "task.unique_for_too_short",
-                "job %s at %s was still unfinished %.1f s after its add, but the task's "
-                "unique_for=%r holds the key only for that window, so a duplicate can run beside "
-                "the job; remove unique_for to hold the key until the job has finished, or give "
-                "the task a key= that equals its unique=",
-                job.id,
-                task.topic,
-                age,
-                task.options["unique_for"],
-            )
-
-    return check
 
 
 def warn_of_short_retention(app: App, node: Node) -> None:

@@ -53,9 +53,7 @@ class _EagerStore(MemoryStore):
 
     def _earlier(self, job: QueuedJob) -> QueuedJob | None:
         while self._windows and self._windows[0][0] <= time.monotonic():
-            holder = heapq.heappop(self._windows)[2]
-            if self._unique.get(key := (holder.topic, holder.options["unique"])) is holder:
-                del self._unique[key]
+            heapq.heappop(self._windows)[2]._is_past_window = True
         return super()._earlier(job)
 
     def _add_one(self, job: QueuedJob, transaction: Watch | None) -> QueuedJob:

@@ -176,10 +176,10 @@ class MemoryStore:
 
     def _earlier(self, job: QueuedJob) -> QueuedJob | None:
         if (same := self._jobs.get(job.id)) is not None and self._exists(job.id):
-            if (same.topic, repr(same.params)) != (job.topic, repr(job.params)):
+            if same._content != job._content:
                 raise Invalid(
-                    f"the id {job.id} belongs to a job whose topic, parameters or payload differ "
-                    "from this job's: give each job its own id"
+                    f"the id {job.id} belongs to a job whose topic, parameters, payload or parts "
+                    "differ from this job's: give each job its own id"
                 )
             return same
         holder = self._unique.get((job.topic, job.options.get("unique") or ""))
@@ -333,10 +333,9 @@ class MemoryStore:
 
 
 def _holds_key(job: QueuedJob, against: QueuedJob) -> bool:
-    if job.options.get("unique_for"):
-        needs_success = str(job.options.get("unique_after")).lower() == "success"
-        # No time passes in a test.
-        return not needs_success or job._finished is None or job.state == "SUCCEEDED"
+    if job.options.get("unique_for") and not job._is_past_window:
+        keeps_key = str(job.options.get("unique_after")).lower() == "any"
+        return keeps_key or job._finished is None or job.state == "SUCCEEDED"
     if take_metadata(against._sent_params, ENQUEUED_BY)[1] == job.id:
         return False
     until_started = _native._row_options(job.options).get("unique_until") == "started"
