@@ -281,29 +281,6 @@ def run_that_hangs_at_the_limit_of_its_worker(farm):
     return anvil, lambda _: unlocked.set()
 
 
-def mistyped_registration(farm):
-    anvil, over = farm.ready_daemon("anvil"), threading.Event()
-    node = headrace.Node(data=farm.folder / "office", join=anvil.endpoint, beacon=False)
-    farm.enter_context(node).subscribe("mail", lambda _: None, durable="mailer")
-    wait_for(lambda: "mailer" in farm.run("outbox list"), PATIENCE)
-
-    def publish():
-        while not over.wait(1):
-            farm.run("pub order.paid --durable")
-            farm.run("pub mail.sent --durable")
-
-    thread = threading.Thread(target=publish)
-    thread.start()
-    farm.callback(thread.join)
-    farm.callback(over.set)
-
-    def cure(troubles):
-        assert troubles["work.discarded"]["subject"] == "order.paid"
-        node.subscribe("order", lambda _: None, durable="billing")
-
-    return anvil, cure
-
-
 class Stall(NamedTuple):
     cause: Callable
     troubles: tuple[str, ...]
@@ -345,7 +322,6 @@ STALLS = [
         "QueueStalled",
         named_within=300,
     ),
-    Stall(mistyped_registration, ("work.discarded",), "WorkDiscarded"),
     Stall(
         forgotten_host, ("host.forgotten",), "HostStalled", is_ready=False, is_logged_at_once=True
     ),

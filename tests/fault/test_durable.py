@@ -14,6 +14,7 @@ import time
 import pytest
 from fault import at_rest, occupy
 from harness import LIBC, Programs, Refused, Scripted, seeded
+from processes import run
 from waiting import wait_for
 
 CLONE_NEWNS = 0x20000
@@ -302,3 +303,54 @@ def test_rows_that_filled_a_disk_reach_a_callback_of_their_own_node(site):
     shop.do("box.start()")
     shop.settle(10)
     assert site.noted("bill") == list(range(count))
+
+
+def test_a_full_backlog_refuses_its_own_events_and_loses_none(site):
+    site.small_disk("shop", "bank")
+    shop, bank = site.two("bill")
+    bank.do("listen('bill', disk_percent=1).unregister()")
+    shop.do("node.register('stock', id, durable='stock').unregister()")
+    # The inbox fills first, and then the publisher's stream.
+    shop.do("globals().update(numbers=itertools.count(), sent=[])")
+    shop.until(
+        "(taken(n := next(numbers), 200_000) and sent.append(n))"
+        " or 'disk_percent' in (to := box.info('bill').destinations[0]).why"
+        " and to.backlog_percent == 100"
+    )
+    with pytest.raises(Refused, match="Full.*bill@bank"):
+        shop.do("send(-1)")
+    assert shop.ask("node.publish('stock', durable=True).destinations") == 1
+    bank.do("listen('bill', disk_percent=1)")
+    shop.settle()
+    bank.settle()
+    assert site.noted("bill") == shop.ask("sent")
+    assert shop.ask("taken(0)")
+
+
+RELAYED = """
+import sqlite3
+from headrace import outbox
+db, heard = sqlite3.connect(f"{folder}/shop.db"), []
+outbox.create(db)
+for n in range(12):
+    outbox.publish(db, f"order.t{n % 3}", {"n": n}, os.urandom(300_000))
+outbox.publish(db, "stock")
+outbox.add(db, "invoice")
+db.commit()
+node.register("stock", heard.append, durable="stock")
+listen("bill", disk_percent=1).unregister()
+node.relay(f"sqlite:{folder}/shop.db", batch=2)
+"""
+
+
+def test_a_relay_passes_by_the_rows_of_a_full_backlog(site):
+    site.small_disk("shop")
+    shop = site.start("shop")
+    shop.do(f"exec({RELAYED!r}, globals())")
+    shop.until("heard and node.jobs.count() == 1")
+    assert shop.ask("sum(one.pending for one in box.info('bill').destinations)") < 12
+    status = run("status", "--json", "--node", shop.endpoint, code=None)
+    assert '"durable.backlog"' in status.stdout
+    shop.do("listen('bill', disk_percent=1)")
+    wait_for(lambda: len(site.noted("bill")) == 12, 30, "all rows")
+    assert site.noted("bill") == list(range(12))

@@ -46,11 +46,13 @@ def test_hosts_whose_clocks_are_an_hour_apart_take_over_from_each_other(cluster,
     ahead.set_clock(3600)
     behind.set_clock(-3600)
     cluster.wait_until("the set warns", lambda info: "clock" in " ".join(info.warnings))
-    stored = cluster.node.publish("probe", durable=True)
+    stored = cluster.node.publish("probe", durable=True, require=0)
     for host in (behind, ahead):
         cluster.promote(host)
         # The load repeats a call only if a change of the primary happens to cut off the answer.
-        assert cluster.node.publish("probe", durable=True, id=stored.id).repeated, host.name
+        assert cluster.node.publish("probe", durable=True, require=0, id=stored.id).repeated, (
+            host.name
+        )
         load.goes_on()
     load.burst(chance)
     ahead.kill()

@@ -198,7 +198,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Jobs or durable events are discarded steadily at {{ $labels.instance }}.
+          summary: Jobs are discarded steadily at {{ $labels.instance }}.
           description: Run `headrace status`, which names the queue or the topic, and the reason.
 
       - alert: HeadraceNoConsumer

@@ -476,8 +476,7 @@ class Node:
                 memory unless it is durable. An event without parameters and payload clears it.
             local: Delivers only to this program's registrations.
             require: The minimum number of durable registrations that get the event. By default,
-                one must match the topic of an unretained event. With 0, an event that matches none
-                is accepted and not kept.
+                one must match the topic of an unretained event. With 0, the event may be lost.
             level: The durability level of a durable event, `"disk"` by default.
             id: The ID of a durable event. Publishing it again within ten minutes has no effect.
 

@@ -223,7 +223,7 @@ async def test_a_client_publishes_requests_and_subscribes(node: headrace.Node) -
         assert await registration.unregister()
         assert (await client.request("echo", {"n": 2}, timeout=30)).params == {"n": 2}
         assert len(await client.request_all("echo", timeout=30)) == 1
-        assert (await client.publish_durable("t", {"n": 3})).level == "disk"
+        assert (await client.publish_durable("t", {"n": 3}, require=0)).level == "disk"
         assert await numbers(events, 1) == [3]
         unread = await client.subscribe("other")
         await client.subscribe("other", handled.put)

@@ -37,7 +37,7 @@ def test_events_and_requests_are_sent_without_blocking(host):
     (reply,) = host._request_all_later("double", {"n": 2}, timeout=30).result(30)
     assert reply.params == {"n": 4}
     assert type(host._request_later("nobody").exception(30)) is headrace.NotFound
-    assert host._publish_durable_later("order", id="a" * 32).result(30).id == "a" * 32
+    assert host._publish_durable_later("order", require=0, id="a" * 32).result(30).id == "a" * 32
 
 
 def test_a_client_publishes_without_blocking(client):

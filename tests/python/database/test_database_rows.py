@@ -336,13 +336,30 @@ def test_a_handle_waits_for_its_job_only_if_it_has_a_timeout(db, pair):
 # --- Events that nobody wants.
 
 
-def test_an_event_without_a_subscriber_is_dropped_with_a_warning_and_counted(db, node, caplog):
-    for _ in range(3):
-        outbox.publish(db.own, "order.paid")
+def test_an_event_without_a_subscriber_is_kept_and_delays_no_job(db, node):
+    events = []
+    ids = [outbox.publish(db.own, topic) for topic in ("order.new", "order.paid", "order.new")]
+    outbox.publish(db.own, "order.seen", require=0)
+    outbox.add(db.own, "after")
+    assert relay_once(db, node) == 5
+    assert (db.states(), node.jobs.count()) == ([], 1)
+    wait_for(lambda: node.outbox.info().no_destination == 1)
+    node.register("order", lambda event: events.append(event.id), durable="billing")
+    wait_for(lambda: events == ids)
+
+
+def test_a_live_subscriber_does_not_stand_in_for_the_durable_one_of_a_row(db, node):
+    node.register("order", lambda _: None)
+    outbox.publish(db.own, "order.paid")
     relay_once(db, node)
-    assert db.states() == []
-    wait_for(lambda: node.outbox.info().no_destination == 3)
-    wait_for(lambda: "'order.paid' was not kept" in caplog.text)
+    wait_for(lambda: node.outbox.info().unmatched == 1)
+
+
+def test_a_relay_can_drop_the_events_without_a_subscriber(db, node):
+    outbox.publish(db.own, "order.paid")
+    relay_once(db, node, no_destination="drop")
+    wait_for(lambda: node.outbox.info().no_destination == 1)
+    assert (db.states(), node.outbox.info().unmatched) == ([], 0)
 
 
 @pytest.mark.slow
@@ -365,17 +382,18 @@ def test_rows_can_wait_in_order_for_their_subscriber(db, node, caplog):
 def test_an_unwanted_event_can_become_dead_and_be_sent_later(db, node):
     events = []
     node.register("order", events.append, durable="large", where="total > 100")
+    unwanted = outbox.publish(db.own, "stock.low")
     ids = [outbox.publish(db.own, "order.paid", {"total": total}) for total in (1, 500)]
     outbox.publish(db.own, "price", {"of": 1}, retain=True)
-    assert relay_once(db, node, no_destination="dead") == 2
+    assert relay_once(db, node, no_destination="dead") == 3
     [(id, state, error)] = db.sql("SELECT id, state, error FROM headrace_outbox")
-    assert (id, state) == (ids[0], "DEAD") and "order.paid" in error
-    node.register("order", events.append, durable="small", where="total <= 100")
+    assert (id, state) == (unwanted, "DEAD") and "stock.low" in error
+    node.register("stock", events.append, durable="buying")
     db.sql("UPDATE headrace_outbox SET state = 'PENDING'")
     assert relay_once(db, node, no_destination="dead") == 1
-    wait_for(lambda: sorted(event.id for event in events) == sorted(ids))
+    wait_for(lambda: sorted(event.id for event in events) == sorted([unwanted, ids[1]]))
     with pytest.raises(headrace.Invalid, match="no_destination"):
-        node.relay(db.url, no_destination="keep")
+        node.relay(db.url, no_destination="hold")
 
 
 @pytest.mark.slow

@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
-from commands import ask, say
 from durable_site import Heard, Site, listen, send
 from processes import closed_port
 from waiting import wait_for
@@ -62,24 +61,6 @@ def test_a_written_off_node_names_the_remedy_and_loses_no_event(site, caplog):
     send(shop, 1)
     del hub.settings[record]
     heard.expect(1)
-
-
-def test_events_without_a_destination_are_counted_and_logged_once_for_each_topic(node, caplog):
-    send(node, 1, 2, topic="order.paid")
-    send(node, 3, topic="kept", retain=True)
-    send(node, 4, topic="order.lost")
-    wait_for(lambda: "order.lost" in caplog.text)
-    assert caplog.text.count("order.paid") == 1
-    assert node.outbox.info().no_destination == 3
-
-
-def test_a_shell_is_warned_of_an_event_that_was_not_kept(node):
-    wait_for(lambda: send(node, 0, retain=True)[0].routed)
-    assert "was not kept" in say(node, "pub order.paid --durable").stderr
-    assert "1 event had no destination" in say(node, "outbox list").stdout
-    listen(node)
-    assert say(node, "pub order.paid --durable").stderr == ""
-    assert ask(node, "outbox list")["no_destination"] == 1
 
 
 @pytest.mark.slow

@@ -48,7 +48,7 @@ def test_an_array_arrives_equal_and_read_only_through_nodes_and_clients(pair, de
         wait_for(lambda: owner.match_count(FRAMES.topic) == 2)
         FRAMES.publish(owner, sent, timeout=DEADLINE)
         FRAMES.publish(client, sent, timeout=DEADLINE)
-        FRAMES.publish_durable(owner, sent)
+        FRAMES.publish_durable(owner, sent, require=0)
         for frames in [at_node, at_client] * 3:
             got = frames.next(DEADLINE)
             np.testing.assert_array_equal(got.depth, depth, strict=True)

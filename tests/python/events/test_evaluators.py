@@ -249,7 +249,7 @@ def test_durable_events_are_evaluated_at_the_registration(pair):
     there, here = Above(owner), Above(other)
     heard = plain(other, "t", evaluate=above(5))
     known(other, owner)
-    publish(owner, 1, 9, durable=True)
+    publish(owner, 1, 9, durable=True, require=0)
     heard.expect(9)
     assert (there, here) == ([], [(1, 5), (9, 5)])
 

@@ -64,7 +64,7 @@ def test_a_success_stores_its_jobs_and_events_in_the_same_trace(store, shop, tmp
     events = []
     with headrace.Node(data=tmp_path, join=[store.endpoint]) as node:
         node.subscribe("paid", events.append, durable="books")
-        probe = {"topic": "paid.probe", "durable": True}
+        probe = {"topic": "paid.probe", "durable": True, "require": 0}
         first_that(lambda answer: answer["destinations"], lambda: shop.call("/v1/events", probe))
         shop.add("follow.first", headers=trace)
         with shop.work("follow.>") as stream:

@@ -72,7 +72,7 @@ def test_a_synced_add_shows_in_the_metrics_of_the_store(node: headrace.Node) -> 
 def test_durable_events_are_counted(node: headrace.Node) -> None:
     node.register("order", lambda _: None, durable="billing")
     node.publish("order.paid", durable=True)
-    node.publish("nobody.wants", durable=True)
+    node.publish("nobody.wants", durable=True, require=0)
     wait_for(lambda: values(node)["durable_events_handled_total"] == 1)
     wait_for(lambda: values(node)["durable_events_unwanted_total"] == 1)
     assert values(node)["durable_registrations"] == 1

@@ -140,7 +140,9 @@ ROWS = [
     Row("register add", "$new null", "number"),
     Row("register list", "", REGISTRATION),
     Row("register remove", "$out", "removed", before="register add $new null"),
-    Row("outbox list", "", "destinations held no_destination running unrouted"),
+    Row("outbox list", "", 
+"destinations held no_destination running unmatched unmatched_percent unmatched_topics "
+"unrouted"),
     Row("outbox rows", "billing --state pending", STORED_EVENT, before="pub order --durable"),
     Row("outbox show", "$id billing", STORED_EVENT, before="pub order --durable --id $id"),
     Row("outbox retry", "", "retried"),

@@ -20,9 +20,9 @@ ROLES = {"admin": "node", "shop": "client", "hall": "client", "screen": "viewer"
 COMMANDS = [
     ("pub sensor.door", "admin shop hall"),
     ("pub sensor.door --retain -p open=yes", "admin shop hall"),
-    ("pub sensor.door --durable", "admin shop hall"),
+    ("pub sensor.door --durable --require 0", "admin shop hall"),
     ("pub payroll.paid", "admin shop"),
-    ("pub payroll.paid --durable", "admin shop"),
+    ("pub payroll.paid --durable --require 0", "admin shop"),
     ("request sensor.ask --timeout 25", "admin shop hall"),
     ("request payroll.ask --timeout 25", "admin shop"),
     ("job add sensor.run --wait 25", "admin shop hall"),

@@ -15,7 +15,7 @@ def use_client() -> dict:
     return {
         "heard": heard,
         "reply": app.client.request("farm.double", {"number": 4}, timeout=60).params["number"],
-        "durable": type(app.client.publish("farm.kept", durable=True)).__name__,
+        "durable": type(app.client.publish("farm.kept", durable=True, require=0)).__name__,
         "stores": [member.name for member in app.client.members() if member.has_store],
         "part": nothing.using(now=True).enqueue().result(60),
     }
