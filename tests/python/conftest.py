@@ -25,6 +25,7 @@ isolate_environment()
 os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="headrace_config_")
 os.environ["STATE_DIRECTORY"] = os.environ["XDG_CONFIG_HOME"]  # For the stores of leaf workers.
 atexit.register(shutil.rmtree, os.environ["XDG_CONFIG_HOME"], ignore_errors=True)
+STORE_RECORDS = Path(os.environ["STATE_DIRECTORY"], "headrace-folders")
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
@@ -33,6 +34,12 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatu
             "No case has run. If all cases of a file have the marker ci, slow, regular or long, "
             "put that marker into the file's pytestmark, so that CTest leaves the file out."
         )
+
+
+@pytest.fixture(autouse=True)
+def _forget_earlier_stores() -> None:
+    """An earlier test may have left jobs under a name and a port that this test uses too."""
+    shutil.rmtree(STORE_RECORDS, ignore_errors=True)
 
 
 @pytest.fixture

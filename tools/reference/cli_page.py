@@ -115,7 +115,8 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 | `HEADRACE_NODE` | The program and Python | The default for `--node`, `connect()` and `App()`. |
 | `HEADRACE_STORES` | All | `headrace worker` and any [leaf](../operations/network.md#leaves) \
 worker set this for their tasks. A client of the worker's `--node` falls back on these stores. |
-| `STATE_DIRECTORY` | `headrace worker`, `headrace job run` | Where a leaf remembers its stores. \
+| `STATE_DIRECTORY` | All | Where a leaf remembers its stores, and a store \
+[records its data directory](../operations/storage.md#a-start-in-the-wrong-folder). \
 The default is `$XDG_STATE_HOME`, or else `$HOME/.local/state`. |
 | `COLUMNS` | The program | The width to which tables are fitted in a terminal. |
 | `HEADRACE_CREDENTIAL` | All | The path or the text of a credential. The option `credential` \

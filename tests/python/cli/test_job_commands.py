@@ -131,7 +131,7 @@ def test_a_queue_is_made_suspended_drained_purged_and_removed(pair):
     assert "drain" in say(node, "job add work.a", code=1).stderr
     ask(node, "queue resume work")
     assert ask(node, "job retry --yes --state DROPPED")["count"] == 3
-    ask(node, "queue remove work")
+    ask(node, "queue remove work --yes")
     assert [(q["name"], q["queued"]) for q in ask(node, "queue list")["queues"]] == [("default", 3)]
 
 

@@ -265,22 +265,40 @@ def test_after_a_move_by_force_an_order_waits_out_the_lease_and_a_plain_queue_do
 
 def test_force_against_a_home_that_is_there_loses_and_repeats_nothing(owners):
     a, b, c = owners.all
-    queue = owners.queue()
+    owners.queue()
     jobs = add(a, 100)
-    queue.move("b", force=True, timeout=DEADLINE)
+    say(a, "queue move work b --force --yes")
     holds(b, 100), holds(a, 0)
     consume(c).expect(jobs)
 
 
-def test_a_needless_force_asks_at_a_terminal_and_warns_a_script(owners):
+def test_a_needless_force_needs_consent_in_a_command(owners):
     a = owners.all[0]
     queue = owners.queue()
     words = "queue move work b --force"
     assert "the home a is online" in reply_at_terminal("n", *words.split(), *at(a), code=1)
+    assert "a move without --force" in say(a, words, code=2).stderr
     assert queue.info().home == "a"
-    assert "a move without --force" in say(a, words).stderr
+    reply_at_terminal("y", *words.split(), *at(a), code=0)
     # The first store to answer names the home, and c may not have heard of the move yet.
     wait_for(lambda: ask(owners.all[1], "queue show work")["home"] == "b")
+
+
+def test_a_needless_force_in_a_program_keeps_the_order(owners):
+    a, b, c = owners.all
+    queue = owners.queue(type="ordered", lease="10m")
+    gate = Gate()
+    holder = c.consume("work.first", gate)
+    first, rest = a.jobs.add("work.first"), add(a, 3)
+    gate.wait(1)
+    # The second call finds the move under way, and does not force it either.
+    for _ in range(2):
+        times_out(lambda: queue.move("b", force=True, timeout=0.3), "move continues")
+    gate.let()
+    first.result(DEADLINE)
+    holder.stop()
+    queue.move("b", force=True, timeout=DEADLINE)
+    consume(c).expect(rest + add(b, 3))
 
 
 # --- Refused moves, and the command line.

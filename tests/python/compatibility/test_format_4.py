@@ -45,7 +45,7 @@ def test_a_replica_set_gets_format_4_through_its_log(tmp_path, release, caplog):
         """A backup shows the applied entries of a running host."""
         backups = [data / f"{host}.{len(list(data.glob(f'{host}.*')))}" for host in HOSTS]
         for host, backup in zip(HOSTS, backups, strict=True):
-            run("store", "backup", backup, "--data", data / host, code=None)
+            run("store", "backup", backup, "--data", data / host, "--yes", code=None)
         return [format_of(backup / part) for backup in backups for part in (".", "replica")]
 
     with open_replica_set(data, HOSTS, caplog):

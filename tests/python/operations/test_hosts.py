@@ -235,7 +235,7 @@ def test_retire_with_the_copy_of_a_directory_leaves_the_running_daemon_alone(far
     home = farm.host.home()
     farm.run("store", "backup", "copy", "--data", "birch")
     shutil.copy(home / "birch" / "last-start", home / "copy")
-    with headrace.Node(data=home / "copy", cluster="elsewhere"):
+    with headrace.Node(data=home / "copy", cluster="elsewhere", force=True):
         assert "in use" in farm.run("node", "--retire", "--data", "copy", code=1).stderr
     assert farm.birch.running
 

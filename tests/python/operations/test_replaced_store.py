@@ -68,7 +68,7 @@ def test_the_old_store_is_reported_and_the_worker_goes_on_once_it_is_given_up(
         wait_for(lambda: has_run(address, "shop.tick"), DEADLINE)
         if is_killed:
             first.kill()
-    with Daemon("--name", name, "--data", site.folder / "empty", listen=address):
+    with Daemon("--name", name, "--data", site.folder / "empty", "--yes", listen=address):
         cause = "another data directory"
         trouble = wait_for(partial(offline_store, address, cause), DEADLINE, interval=0.3)
         assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")

@@ -26,10 +26,10 @@ def test_a_backup_waits_for_its_host_to_catch_up_or_says_that_it_is_stale(cluste
     for name in "ab":
         cluster[name].process.pause()
     cluster["c"].start()
-    error = json.loads(back_up("refused", "--timeout=1.5s", "--require-fresh", code=1).stderr)
+    error = json.loads(back_up("refused", "--timeout=1.5s", code=1).stderr)
     assert error["error"]["code"] == "Unreachable"
     assert not list(cluster.folder.glob("refused*"))
-    done = back_up("stale", "--timeout", "0s")
+    done = back_up("stale", "--timeout", "0s", "--yes")
     stale = json.loads(done.stdout)
     assert "stale" in done.stderr
     assert stale["stale"] is True and stale["fresh_at"] >= first["fresh_at"]

@@ -97,11 +97,12 @@ def test_an_unrelated_offline_store_does_not_excuse_a_silent_seed(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hosts", ["a", pytest.param("abc", marks=pytest.mark.ci)])
-def test_a_silent_seed_is_only_a_warning_for_a_first_node_and_for_three_hosts(tmp_path, hosts):
+def test_a_silent_seed_stops_a_first_node_and_three_hosts_too(tmp_path, hosts):
     with Cluster(tmp_path) as site:
         site.start(*hosts, arguments=["--join", reserved_endpoint()])
-        created = site.run("replicas", "create", "main", *hosts)
-        assert "where no node has answered" in created.stderr
+        refused = site.run("replicas", "create", "main", *hosts, "--timeout=2s", code=1)
+        assert "where no node has answered" in refused.stderr
+        site.run("replicas", "create", "main", *hosts, "--force")
 
 
 def test_a_host_may_have_its_own_address_among_its_seeds(tmp_path):

@@ -67,7 +67,7 @@ def test_a_damaged_backup_keeps_its_vote_until_the_set_can_rebuild_it(cluster): 
 
 
 @pytest.mark.ci
-def test_removing_the_last_intact_replica_asks_at_a_terminal(cluster: Cluster) -> None:  # noqa: F811
+def test_removing_the_last_intact_replica_needs_consent(cluster: Cluster) -> None:  # noqa: F811
     cluster.create()
     add_jobs(cluster)
     for name in "bc":
@@ -84,13 +84,19 @@ def test_removing_the_last_intact_replica_asks_at_a_terminal(cluster: Cluster) -
     assert "last intact replica" in reply_at_terminal(
         "n", *command, code=1, env=cluster.environment
     )
+    assert "last intact replica" in cluster.run(*command, code=2).stderr
+    with (
+        headrace.connect(cluster["b"].endpoint) as client,
+        pytest.raises(headrace.Invalid, match="last intact replica.*force"),
+    ):
+        client.replicas.remove("main", "a")
     cluster.wait(lambda info: len(info["hosts"]) == 3)
-    assert "last intact replica" in cluster.run(*command).stderr
+    cluster.run(*command, "--yes")
     cluster.wait(lambda info: len(info["hosts"]) == 2)
 
 
 @pytest.mark.ci
-def test_a_recovery_from_an_outdated_replica_asks_at_a_terminal(tmp_path: Path) -> None:
+def test_a_recovery_from_an_outdated_replica_needs_consent(tmp_path: Path) -> None:
     with Cluster(tmp_path) as site:
         site.start("a", "b", "c", "d")
         site.create()
@@ -104,7 +110,11 @@ def test_a_recovery_from_an_outdated_replica_asks_at_a_terminal(tmp_path: Path) 
         command = "replicas", "recover", "main", "--force", "--node", site["c"].endpoint
         screen = reply_at_terminal("n", *command, "d", code=1, env=site.environment)
         assert "c has a better replica than d" in screen
-        assert "has a better replica" not in site.run(*command, "c").stderr
+        assert "c has a better replica than d" in site.run(*command, "d", code=2).stderr
+        with headrace.connect(site["c"].endpoint) as client:
+            with pytest.raises(headrace.Invalid, match="c has a better replica.*force"):
+                client.replicas.recover("main", "d")
+            assert client.replicas.recover("main", "d", force=True).primary == "d"
 
 
 @pytest.mark.ci
@@ -120,7 +130,7 @@ def test_a_recovery_asks_while_a_host_cannot_open_its_replica(cluster: Cluster) 
     cluster.wait(lambda info: info["hosts"][1]["state"] != "offline", at=cluster["c"])
     command = "replicas", "recover", "main", "c", "--force", "--node", cluster["c"].endpoint
     screen = reply_at_terminal("n", *command, code=1, env=cluster.environment)
-    assert "cannot check whether this command loses work: the host b is running" in screen
+    assert "cannot check whether this change loses work, because the host b is running" in screen
     cluster["b"].kill()
 
 

@@ -24,8 +24,9 @@ def mode(path):
     return stat.S_IMODE(path.stat().st_mode)
 
 
-def revoke_offline(home, name):
-    return run("revoke", name, "--node", f"tcp://127.0.0.1:{closed_port()}", code=1, **inside(home))
+def revoke_offline(home, name, *options):
+    nobody = f"tcp://127.0.0.1:{closed_port()}"
+    return run("revoke", name, *options, "--node", nobody, code=1, **inside(home))
 
 
 def quotes_a_secret(output, *files):

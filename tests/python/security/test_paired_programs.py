@@ -166,9 +166,6 @@ def test_the_store_s_machine_knows_the_folder_of_its_stopped_store(machines):
     first.daemon("anvil", "--lan").stop()
     folder = first.home() / "anvil"
     assert f"`headrace node --lan --data {folder}`" in error_of(first, ADD)
-    wrong = first.daemon("elsewhere", "--lan")
-    wrong.wait_for_log(f"is new, but the last store on port 7420 of this machine is in {folder}")
-    wrong.stop()
     right = first.daemon("anvil", "--lan")
     right.wait_for_log("opened the store")
     assert "WARNING" not in right.log()

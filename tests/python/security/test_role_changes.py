@@ -49,8 +49,9 @@ def test_a_name_revokes_all_of_its_keys(homes):
     )
     assert json.loads(joined.stdout)["replaced_key"] == listed(first)[1]["key"]
     reply_at_terminal("n", "revoke", "lathe", code=1, **inside(first))
+    assert "names 2 valid credentials" in run("revoke", "lathe", code=2, **inside(first)).stderr
     assert keys_of(first) == [("worker", ["shop"], False), ("worker", ["mail"], False)]
-    assert "names 2 valid credentials" in revoke_offline(first, "lathe").stderr
+    revoke_offline(first, "lathe", "--yes")
     assert keys_of(first) == [("worker", ["shop"], True), ("worker", ["mail"], True)]
 
 

@@ -22,7 +22,7 @@ def test_a_backup_of_a_busy_daemon_is_the_same_node_with_all_acknowledged_jobs(t
             assert told["dir"] == copy and told["rows"] > 100
             lost = node.jobs.add("later").id
         assert "already exists" in complaint("store", "backup", copy, "--data", data, code=2)
-    with Daemon("--data", copy) as restored:
+    with Daemon("--data", copy, "--yes") as restored:
         assert restored.ready["id"] == daemon.ready["id"]
         with headrace.Node(join=[restored.endpoint]) as node:
             assert [job.id for job in node.jobs.find(topic="later")] == waiting

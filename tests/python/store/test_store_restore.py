@@ -8,7 +8,7 @@ from pathlib import Path
 
 import headrace
 import pytest
-from commands import reply_at_terminal
+from commands import complaint, reply_at_terminal
 from durable_site import Site
 from processes import Daemon, run
 from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
@@ -53,27 +53,31 @@ def test_a_backup_finds_the_data_directory_by_the_file_or_by_the_daemon(host):
     )
 
 
-def test_a_start_on_a_backup_asks_at_a_terminal_and_warns_a_script_once(tmp_path: Path) -> None:
-    data, backup, moved = tmp_path / "data", tmp_path / "backup", tmp_path / "moved"
+def test_a_start_on_a_backup_needs_an_answer_or_an_option(tmp_path: Path) -> None:
+    data, backup, moved, forced, restored = (
+        tmp_path / name for name in ("data", "backup", "moved", "forced", "restored")
+    )
     headrace.Node(data=data).close()
-    for target in (backup, moved):
+    for target in (backup, moved, forced):
         run("store", "backup", target, "--data", data)
     before = contents(backup)
     for command in (["node", *LOOPBACK], ["worker", "shop:app"]):
         screen = reply_at_terminal("n", *command, "--data", backup, code=1)
         assert f"job list --data {backup}" in screen
         reply_at_terminal("n", *command, "--data", backup, code=1, streams=["stdin", "stdout"])
+    refused = complaint("node", *LOOPBACK, "--data", backup, code=2)
+    assert "is a backup" in refused and "--yes" in refused
+    with pytest.raises(headrace.Invalid, match="is a backup.*force"):
+        headrace.Node(data=backup)
     assert contents(backup) == before
 
-    def warns(directory: Path, *options: str) -> bool:
-        with Daemon("--data", directory, *options) as daemon:
+    run("store", "restore", backup, "--data", restored)
+    headrace.Node(data=restored).close()
+    headrace.Node(data=moved, moved=True).close()
+    headrace.Node(data=forced, force=True).close()
+    for options in (["--yes"], []):  # After its first start, the directory is no backup any more.
+        with Daemon("--data", backup, *options):
             pass
-        return "store.started_on_backup" in daemon.log()
-
-    run("store", "restore", backup, "--data", tmp_path / "restored")
-    assert not warns(tmp_path / "restored")
-    assert not warns(moved, "--moved")
-    assert [warns(backup), warns(backup)] == [True, False]
 
 
 def test_the_jobs_of_a_backup_are_listed_as_a_node_lists_them(host):
