@@ -295,6 +295,14 @@ def test_task_finished_has_the_outcome_that_the_owner_has_stored(site):
     """)
 
 
+def test_a_task_that_returns_after_it_has_seen_stopping_is_not_successful(site):
+    site.run("""
+        from headrace.django import task_options
+        result = task_options(soft_time_limit=0.05, max_attempts=2)(idle.using()).enqueue()
+        assert statuses(result, 2) == ["READY", "FAILED"]
+    """)
+
+
 @pytest.mark.parametrize("kind", ["large", "int", "text", "object", "bytes"])
 def test_task_finished_says_failed_if_the_result_cannot_be_stored(site, kind):
     site.run(f"""

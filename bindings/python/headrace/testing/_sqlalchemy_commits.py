@@ -30,6 +30,8 @@ _due: WeakKeyDictionary[Any, list[Action]] = WeakKeyDictionary()  # By the commi
 
 def follow(db: Any, action: Action, target: Target) -> Steps[None]:
     """`db` is the Session or Connection that has the open transaction of `target`."""
+    if not target.holder.in_transaction():
+        yield Statement("SELECT 1", selects=True)  # Begins the transaction, as an INSERT would.
     transaction, mark = target.holder.get_transaction(), next(_marks)
     waiting = _waiting.setdefault(transaction, {})
     if target.sqlite:
