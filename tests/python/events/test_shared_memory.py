@@ -236,7 +236,7 @@ def test_payloads_take_the_sockets_where_memory_cannot_be_shared(
 ):
     if prefix and subprocess.run([*prefix, "true"], check=False).returncode != 0:
         pytest.skip("this system allows no namespaces")
-    with headrace.Node() as node, echo(node, prelude, prefix):
+    with headrace.Node(allow_users="54321") as node, echo(node, prelude, prefix):
         for size in [100_000, SIZE] * 5:
             payload = os.urandom(size)
             assert node.request("echo", payload=payload, timeout=20).payload == payload

@@ -64,7 +64,9 @@ class Peers:
             ("other authority", self.here, ME, foreign, LOOPBACK),
         ]:
             env = {"HEADRACE_CREDENTIAL": credential.read_text()} if credential else {}
-            daemon = place.daemon(name.replace(" ", "-"), *flags, user=user, env=env)
+            # The tests ask whom a program accepts, so the plain nodes admit that program's user.
+            admits = [f"--allow-user={ME}"] if user != ME and name != "secure stranger" else []
+            daemon = place.daemon(name.replace(" ", "-"), *flags, *admits, user=user, env=env)
             self.endpoints[name] = daemon.endpoint
             self.observers[name] = ("--node", daemon.endpoint, INSECURE), env
 
