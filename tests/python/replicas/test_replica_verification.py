@@ -152,7 +152,7 @@ def test_a_primary_that_meets_damage_does_not_cost_the_quorum(tmp_path):
         site["b"].stop()
         table.write_bytes(intact)
         assert "has met damage" in site.run("store", "check", "b", code=1).stdout
-        backup = site.run("store", "backup", "copy", "--data", "b")
+        backup = site.run("store", "backup", "copy", "--data", "b", "--yes")
         assert "the replica in the copy is damaged" in backup.stderr
         assert "has met damage" in site.run("store", "check", "copy", code=1).stdout
         site["b"].start()
@@ -178,6 +178,9 @@ def test_the_only_host_of_a_set_reports_its_damage_and_keeps_working(tmp_path):
         assert info["state"] == "degraded"
         site.run("job", "add", "idle")
 
-        done = site.run("store", "backup", "copy", "--data", "a")
+        backup = "store", "backup", "copy", "--data", "a"
+        assert "no backup was made" in site.run(*backup, code=1).stderr
+        assert not (tmp_path / "copy").exists()
+        done = site.run(*backup, "--yes")
         assert "lacks the replica, which is damaged" in done.stderr
         assert (tmp_path / "copy/db").exists() and not (tmp_path / "copy/replica").exists()

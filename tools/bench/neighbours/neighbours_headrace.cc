@@ -81,7 +81,8 @@ void load_headrace(const NeighbourRound& round, const ReplicaRig& rig, unsigned 
   };
   work["backup"] = [&](auto count) {
     const std::string data = rig.file(ReplicaRig::host_name(host));
-    if (!run_headrace({"store", "backup", rig.file("backup"), "--data", data}, rig.file("log")))
+    if (!run_headrace({"store", "backup", rig.file("backup"), "--data", data, "--yes"},
+                      rig.file("log")))
       throw std::runtime_error("`headrace store backup` has failed");
     return count;
   };

@@ -61,7 +61,7 @@ int run_store_backup(const Arguments& arguments) {
   auto add = options.group("At a host of a replica set");
   add("timeout", text_value("DURATION")->default_value("10s"),
       "How long to wait for the host to catch up.");
-  add("yes,y", "Make the backup although the host has not caught up.");
+  add("yes,y", "Make the backup although the host has not caught up, or its replica is damaged.");
   add("require-fresh", "Make no backup if the host does not catch up. This is the default.");
   options.reaches_node();
   options.example("headrace store backup /backup/monday --config /etc/headrace/node.toml");
@@ -87,7 +87,7 @@ int run_store_backup(const Arguments& arguments) {
   if (const auto fresh = check_fresh(); !fresh) return failure(fresh.error());
   std::optional<BackupInfo> replica;
   const auto made = back_up(*data, target, job::renumber_copy, [&](const auto& copy) {
-    return back_up_replica(*data, copy).and_then([&](const auto& info) {
+    return back_up_replica(*data, copy, options.has("yes")).and_then([&](const auto& info) {
       replica = info;
       // The host may have lost its replica since the wait.
       if (!replica && !freshness.set.empty()) {

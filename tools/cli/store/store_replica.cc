@@ -66,7 +66,8 @@ ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime
 }
 
 Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,
-                                                  const std::filesystem::path& copy) {
+                                                  const std::filesystem::path& copy,
+                                                  bool accepts_damage) {
   const hosting::Directory from(data);
   const hosting::Directory to(copy);
   const auto there = copy_remembered_set(from, to);
@@ -83,7 +84,13 @@ Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& d
                 .value_or("")
                 .empty();
   };
-  if (!made && (damage || damaged_row || has_damaged_files())) {
+  const bool lacks_replica = !made && (damage || damaged_row || has_damaged_files());
+  if ((lacks_replica || damaged_row) && !accepts_damage) {
+    return fail(Code::kStore,
+                "no backup was made, because this host's replica is damaged; back up another host "
+                "of the set, or pass --yes to accept a backup that can lack the set's jobs");
+  }
+  if (lacks_replica) {
     print_warning("the copy lacks the replica, which is damaged; back up another host of the set");
     return std::nullopt;
   }

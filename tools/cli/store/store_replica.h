@@ -32,8 +32,10 @@ ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime
                                      Millis patience);
 
 // Copies the replica of `data` into the new data directory `copy`, also while its host runs.
+// Unless it `accepts_damage`, fails with kStore if the copy would lack the replica or a damaged row.
 Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,
-                                                  const std::filesystem::path& copy);
+                                                  const std::filesystem::path& copy,
+                                                  bool accepts_damage);
 // Like back_up_replica(), but copies what can be read, and returns what it found in the original.
 // The copy can never vote. Only a recovery of the set uses its rows.
 Result<std::optional<Survey>> repair_replica(const std::filesystem::path& data,

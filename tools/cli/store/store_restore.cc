@@ -189,7 +189,7 @@ Result<std::filesystem::path> restore_backup(const std::filesystem::path& backup
   const bool keeps_replica = replica == ReplicaRestore::kKept;
   const auto copied = back_up(backup, copy, job::renumber_copy, [&](const auto& to) {
     if (keeps_replica) return Result<void>();
-    return Result<void>(back_up_replica(backup, to).and_then([&](const auto&) {
+    return Result<void>(back_up_replica(backup, to, true).and_then([&](const auto&) {
       const hosting::Directory restored(to);
       return restored.mark_damaged(
           restored.damage().value_or("it has been restored, so it may be out of date"));
