@@ -34,7 +34,9 @@ bool Installation::may_greet(const NodeId& id, const wire::Standing& other) cons
   if (!is_apart()) return !other.is_apart;
   // A node follows its service to a new address, unless another service has taken that one's place.
   const auto runs = [this](const auto& service) { return is_live(service.first); };
-  return services_.contains(id) && std::ranges::none_of(services_, runs);
+  const auto known = services_.find(id);
+  return known != services_.end() && known->second != config_.open_endpoint &&
+         std::ranges::none_of(services_, runs);
 }
 
 bool Installation::is_apart() const {

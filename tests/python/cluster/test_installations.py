@@ -120,6 +120,10 @@ def test_a_program_follows_the_default_address_and_not_the_daemon_that_had_it(ho
 def test_an_embedded_store_keeps_to_the_installation_that_it_has_joined(host):
     production = host.daemon("production")
     host.daemon("staging", "--listen", STAGING)
+    program = host.embed("program", data="program")
+    host.wait_for_members("production program")
+    program.stop()
+    host.wait_for_members("production")
     program = host.embed("program", data="program", join=STAGING)
     host.wait_for_members("staging program", STAGING)
     program.stop()
@@ -145,6 +149,46 @@ def test_a_client_refuses_another_cluster_at_its_address(tmp_path):
         with headrace.Node(data=tmp_path / "staging", cluster="staging", listen=address):
             wait_for(lambda: reaches_node(client))
             assert client.jobs.count() == 1
+
+
+@pytest.mark.slow
+def test_a_running_command_ends_when_another_cluster_takes_its_address(machine):
+    staging = machine.daemon("staging", *LOOPBACK, "--cluster", "staging")
+    subscriber = machine.start("sub", "sub", "news", "--node", staging.endpoint)
+    wait_for(
+        lambda: machine.run("pub", "news", "--node", staging.endpoint) and subscriber.stdout.lines()
+    )
+    staging.stop()
+    machine.daemon("live", "--listen", staging.endpoint, "--cluster", "live")
+    assert subscriber.wait() == 1
+    assert "has used 'staging'" in subscriber.log()
+
+
+FORKED_CLIENT = """
+import os, sys, headrace
+client = headrace.connect(sys.argv[1])
+client.members()
+print("connected", flush=True)
+input()
+if os.fork() == 0:
+    try:
+        client.members()
+    except headrace.Forbidden:
+        print("refused", flush=True)
+    os._exit(0)
+os.wait()
+"""
+
+
+def test_a_forked_client_keeps_to_the_cluster_of_its_parent():
+    staging = headrace.Node(cluster="staging")
+    address = staging.endpoint
+    with staging, Process([sys.executable, "-c", FORKED_CLIENT, address]) as program:
+        assert program.line() == "connected"
+        staging.close()
+        with headrace.Node(cluster="live", listen=address):
+            program.tell("fork")
+            assert program.line() == "refused"
 
 
 def reaches_node(client):
