@@ -90,7 +90,7 @@ class ScheduleInfo:
     """A warning or an explanation of the state, or an empty string."""
     declarer: Declarer
     orphan: bool
-    """Whether no running program or daemon defines the schedule. It still fires."""
+    """Whether no running program or daemon defines the schedule. It fires unless renamed."""
     home: str
     """The ID of the home node, which normally fires the schedule."""
     home_name: str

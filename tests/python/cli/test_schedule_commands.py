@@ -84,7 +84,7 @@ def test_an_operator_suspends_runs_resumes_and_removes(node):
 def test_the_list_tells_what_became_of_each_and_whose_orphan_it_is(node):
     node.consume("work", lambda job: None)
     with headrace.Node(name="gone", join=[node.endpoint]) as gone:
-        gone.schedules.set("left", NEVER_SOON, job="work")
+        gone.schedules.set("left", NEVER_SOON, job="other")
     node.schedules.set("ticks", "* * * * * *", job="work")
     wait_for(lambda: node.schedules["ticks"].info().outcome)
     wait_for(lambda: node.schedules["left"].info().orphan)

@@ -41,6 +41,7 @@ def test_values_stay_text_in_a_url_a_header_and_a_json_body(daemon: Daemon) -> N
         daemon,
         "/rooms/{room}?q={room}&n={n}",
         "url-template=true",
+        "allow-unfilled=true",
         "method=put",
         "header=X-Room: {room}",
         "header=X-Topic: {$topic}",
@@ -56,21 +57,26 @@ def test_values_stay_text_in_a_url_a_header_and_a_json_body(daemon: Daemon) -> N
     assert body == {"text": f"Water in {ODD}!", "room": ODD, "n": 7, "none": None}
 
 
-def test_a_misspelt_placeholder_is_logged_once(tmp_path: pathlib.Path) -> None:
+def test_an_action_sends_nothing_if_a_placeholder_has_no_value(tmp_path: pathlib.Path) -> None:
     with Daemon("--data", tmp_path) as node, WebServer() as web, SmtpServer() as smtp:
         url = f"url={web.url}/"
-        register(node, "leak", "webhook", url, 'body="{rooom}"')
-        register(node, "leak", "webhook", url + "{room}")
-        register(node, "leak", "webhook", url, 'body={"query": "{viewer}", "room": {room}}')
-        mail = f"smtp={smtp.address}", FROM, "to=you@example.org", "subject={topic}"
-        register(node, "leak", "email", *mail)
-        for _ in range(2):
-            publish(node, "leak", "-p", "room=hall")
-        wait_for(lambda: len(web.requests) == 6 and len(smtp.mails) == 2)
-    log = node.log()
-    assert log.count("daemon.placeholder_unfilled") == 3, log
-    for advice in ("did you mean {room}?", "url-template=true", "did you mean {$topic}?"):
-        assert advice in log
+        mail = "email", f"smtp={smtp.address}", FROM, "to=you@example.org"
+        numbers = [
+            register(node, "leak", *action)
+            for action in (
+                ("webhook", url, 'body={"room": {room}}'),
+                ("webhook", url, "header=X-Room: {room}"),
+                ("webhook", url + "{room}", "url-template=true"),
+                (*mail, "subject={room}"),
+                (*mail, "body={room}"),
+            )
+        ]
+        publish(node, "leak", "-p", "room=hall")
+        wait_for(lambda: len(web.requests) == 3 and len(smtp.mails) == 2)
+        publish(node, "leak", "-p", "rooom=hall")
+        wait_for(lambda: all(row(node, number)["failed"] == 1 for number in numbers))
+        assert (len(web.requests), len(smtp.mails)) == (3, 2)
+    assert "write {rooom}, or set allow-unfilled=true" in node.log()
 
 
 def test_the_content_type_decides_how_a_body_is_escaped(daemon: Daemon) -> None:
@@ -82,8 +88,11 @@ def test_the_content_type_decides_how_a_body_is_escaped(daemon: Daemon) -> None:
     assert request.body.decode() == f"In {ODD}"
 
 
-def test_braces_in_a_url_are_text_by_default(daemon: Daemon) -> None:
-    assert urllib.parse.unquote(request_for(daemon, "/{n}?q={n}").path) == "/{n}?q={n}"
+def test_braces_in_a_url_need_a_choice(daemon: Daemon) -> None:
+    done = run("register", "add", "a", "webhook", "url=http://127.0.0.1/{n}", *at(daemon))
+    assert done.returncode != 0 and "url-template=false" in done.stderr
+    request = request_for(daemon, "/{n}?q={n}", "url-template=false")
+    assert urllib.parse.unquote(request.path) == "/{n}?q={n}"
 
 
 @pytest.mark.parametrize("method", ["GET", "DELETE"])
@@ -249,6 +258,7 @@ def test_a_mail_has_values_and_display_names(daemon: Daemon) -> None:
             "from=The Farm <farm@example.org>",
             "subject=Water in {room} {none}",
             "body={n} litres in {room}",
+            "allow-unfilled=true",
         )
         publish(daemon, "mail", *VALUES)
         wait_for(lambda: smtp.mails)

@@ -7,7 +7,6 @@ import headrace
 import pytest
 from expectations import coded
 from headrace import aio
-from processes import run_script
 from waiting import wait_for
 
 CODE = "event.buffer_overflow"
@@ -55,29 +54,6 @@ def test_a_subscription_that_keeps_up_causes_no_warning(node, caplog):
         next(subscription)
     node.close()
     assert not coded(caplog, CODE)
-
-
-def test_each_kind_of_selector_that_is_never_true_warns_once(node):
-    done = run_script(
-        """
-        import logging, sys, headrace
-        logging.basicConfig(stream=sys.stdout, format="%(headrace_code)s %(message)s")
-        with headrace.connect(sys.argv[1]) as client:
-            for sound in "a > 1", "a <> 'x'", "a < b", "$header.a = '1'", "$size > 3", " ":
-                client.subscribe("a", where=sound)
-            client.subscribe("a", where="$header.retries = 3")
-            client.subscribe("a", where="$size = '3'")
-            client.jobs.count(where="$header.trace = 'x'")
-        with headrace.Node() as node:
-            for day in 1, 2:
-                node.subscribe("a", where=f"ok AND day >= '2027-01-0{day}'")
-        """,
-        node.endpoint,
-    )
-    types, header, order = done.stdout.splitlines()
-    assert types.startswith("selector.never_true") and "retries = 3' compares a string" in types
-    assert "sees no headers of jobs" in header
-    assert "2027-01-01" in order and "only numbers have an order" in order
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")

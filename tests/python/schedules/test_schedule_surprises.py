@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import queue
 import signal
-import sys
 import threading
 from datetime import datetime, timedelta, timezone
 
@@ -13,19 +12,9 @@ import headrace
 import pytest
 from commands import say, with_file
 from expectations import coded
-from processes import Daemon, Process, run_command
+from processes import Daemon
 from schedule_support import NEVER_SOON, names, rows, table
 from waiting import first_that, wait_for
-
-CLEANUP = """
-import sys, headrace
-with headrace.Node(name=sys.argv[2], join=[sys.argv[1]]) as node:
-    @node.schedule("@yearly")
-    def cleanup(job):
-        return {result!r}
-    print("declared", flush=True)
-    sys.stdin.read()
-"""
 
 
 @pytest.mark.slow
@@ -36,54 +25,6 @@ def test_a_running_instance_restores_its_times_when_an_old_one_has_ended(pair, c
         assert old.schedules.set("report", "daily 03:00", job="report").when == ["daily 03:00"]
     wait_for(lambda: owner.schedules["report"].info().when == ["daily 05:00"])
     wait_for(lambda: "schedule report is changed back" in caplog.text)
-
-
-LAUNCHER = ["-c", "import runpy, sys; del sys.argv[0]; runpy.run_path(sys.argv[0], {}, '__main__')"]
-
-
-@pytest.mark.parametrize(
-    ("path", "launcher"),
-    [("shop.py", []), ("mail.py", []), ("mail.py", LAUNCHER)],
-    ids=["other code", "other path", "one launcher"],
-)
-def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path, path, launcher):
-    programs = {}
-
-    def log(name):
-        return programs[name].log()
-
-    def start(name, script, result):
-        (tmp_path / script).write_text(CLEANUP.format(result=result))
-        command = [sys.executable, *launcher, tmp_path / script, node.endpoint, name]
-        programs[name] = stack.enter_context(Process(command))
-        programs[name].line()
-
-    with contextlib.ExitStack() as stack:
-        start("shop1", "shop.py", "carts")
-        start("shop2", "shop.py", "carts")
-        start("mail", path, "mails" if path == "shop.py" else "carts")
-        warning = "schedule cleanup is also defined by a different program, at node "
-        wait_for(lambda: all(warning + "mail" in log(name) for name in ("shop1", "shop2")))
-        wait_for(lambda: warning + "shop" in log("mail"))
-        for program in reversed(programs.values()):
-            program.stdin.close()
-            program.wait()
-    assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("place", ["join=[sys.argv[1]]", "data=sys.argv[3]"])
-def test_a_program_that_takes_over_the_schedule_of_a_stopped_one_is_warned(node, tmp_path, place):
-    def is_warned(script):
-        path = tmp_path / script
-        path.parent.mkdir(exist_ok=True)
-        path.write_text(CLEANUP.format(result=1).replace("join=[sys.argv[1]]", place))
-        done = run_command([sys.executable, path, node.endpoint, path.stem, tmp_path / "data"])
-        wait_for(lambda: [one.state for one in node.members()].count("alive") == 1)
-        return "shop.py #" in done.stderr and "The two share one schedule" in done.stderr
-
-    scripts = "1/shop.py", "2/shop.py", "2/mail.py", "2/mail.py"
-    assert [is_warned(script) for script in scripts] == [False, False, True, False]
 
 
 def test_a_schedule_leaves_a_shared_file_while_its_first_daemon_is_down(tmp_path):
@@ -111,16 +52,14 @@ def test_an_orphan_without_catch_up_leaves_no_job_for_the_return_of_its_program(
     wait_for(lambda: node.jobs.count(state=["EXPIRED"]))
 
 
-def test_a_line_from_quartz_is_warned_of_and_shown_with_its_weekdays(node, caplog):
+def test_weekday_numbers_from_quartz_are_refused_and_names_are_shown(node):
     # The 1st of January 2096 is a Sunday. In UTC these times are a day earlier.
     options = ["--job", "work", "--tz", "Pacific/Auckland", "--first", "2096-01-01"]
-    done = say(node, "schedule set a", "0 0 9 ? * 2-6", *options)
-    days = [time.split()[1] for time in rows(say(node, "schedule show a").stdout)["next"]]
-    assert days[:6] == ["Tue", "Wed", "Thu", "Fri", "Sat", "Tue"]
-    assert "Quartz" in done.stderr and "Quartz" in say(node, "schedule list").stdout
+    with pytest.raises(headrace.Invalid, match="Quartz"):
+        node.schedules.set("a", "0 0 9 ? * 2-6", job="work")
     assert say(node, "schedule set a", "0 0 9 ? * mon-fri", *options).stderr == ""
-    assert "Quartz" in node.schedules.set("b", "0 0 9 ? * 2-6", job="work").remark
-    wait_for(lambda: "Quartz" in caplog.text)
+    days = [time.split()[1] for time in rows(say(node, "schedule show a").stdout)["next"]]
+    assert days[:6] == ["Mon", "Tue", "Wed", "Thu", "Fri", "Mon"]
 
 
 def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
@@ -159,19 +98,15 @@ def test_runs_do_not_overlap_when_their_own_unique_key_is_free_again(node):
     second.result(60)
 
 
-def test_a_schedule_whose_times_have_passed_warns_unless_it_has_fired(node, caplog):
+def test_a_schedule_whose_times_have_passed_is_refused_unless_it_has_fired(node):
     now = datetime.now(timezone.utc)
-    once = {"job": "report", "first": now, "last": now + timedelta(minutes=1)}
-    node.schedules.set("once", "every 1h", **once)
+    node.schedules.set("once", now, job="report", first=now)
     wait_for(lambda: node.jobs.count(topic="report"))
-    assert node.schedules.set("once", "every 1h", **once).state == "finished"
-    assert not coded(caplog, "schedule.never_due")
-    node.schedules.set("past", "at 2021-01-01 09:00", job="report")
-    node.schedule("at 2021-01-01 09:00", name="decorated")(print)
-    assert [text.split()[1] for text in coded(caplog, "schedule.never_due")] == [
-        "past",
-        "decorated",
-    ]
+    assert node.schedules.set("once", now, job="report").state == "finished"
+    for name in "past", "once":
+        with pytest.raises(headrace.Invalid, match="would never fire"):
+            node.schedules.set(name, "at 2021-01-01 09:00", job="report")
+    assert list(node.schedules) == ["once"]
 
 
 def test_overlapping_runs_without_parallel_cause_a_warning(node, caplog):

@@ -98,16 +98,38 @@ def test_a_schedule_ends_with_an_old_worker_that_started_after_the_new_one(node,
         wait_for(lambda: active(node) == ["shop.a"])
 
 
+def test_a_person_cannot_remove_the_schedule_of_a_running_worker(tmp_path):
+    with headrace.Node(data=tmp_path) as node, headrace.connect(node.endpoint) as client:
+        version("a").declare_schedules(node)
+        with pytest.raises(headrace.InUse, match="headrace schedule suspend shop.a"):
+            client.schedules["shop.a"].remove()
+        assert active(node) == ["shop.a"]
+    with headrace.Node(data=tmp_path) as node, headrace.connect(node.endpoint) as client:
+        client.schedules["shop.a"].remove()
+        version("a").declare_schedules(node)
+        assert active(node) == []
+
+
 def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, monkeypatch):
     monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.02)
-    with joined(node) as new:
-        version("a", "b").declare_schedules(new)
-        node.schedules["shop.a"].remove()
-        # An old worker does this when the new worker is cut off.
-        task_schedules._remove("shop", node, "shop.b")
-        wait_for(lambda: active(node) == ["shop.b"])
-        wait_for(lambda: node.settings.items("$outdated.") == [])
-        assert active(node) == ["shop.b"]
+    version("a", "b").declare_schedules(node)
+    node.schedules["shop.a"].remove()
+    # An old worker does this when the new worker is cut off.
+    task_schedules._remove("shop", node, "shop.b")
+    wait_for(lambda: active(node) == ["shop.b"])
+    wait_for(lambda: node.settings.items("$outdated.") == [])
+    assert active(node) == ["shop.b"]
+
+
+def test_a_second_app_cannot_schedule_the_topic_of_the_first(node):
+    def declare(name, at):
+        app = headrace.App(name)
+        app.task(lambda: None, name="cleanup", schedule="@yearly")
+        app.declare_schedules(at)
+
+    declare("shop", node)
+    with joined(node) as other, pytest.raises(headrace.InUse, match="schedule cleanup"):
+        declare("mail", other)
 
 
 @pytest.mark.parametrize("error", [headrace.Full, headrace.Timeout])
@@ -154,4 +176,4 @@ def test_two_functions_that_claim_one_schedule_are_warned(pair, caplog):
         app = headrace.App("shop")
         app.task(cleanup, schedule="@yearly")
         app.declare_schedules(node)
-    wait_for(lambda: "schedule shop.cleanup is also defined by a different program" in caplog.text)
+    wait_for(lambda: "schedule shop.cleanup is also defined by a program of" in caplog.text)

@@ -182,7 +182,7 @@ function scheduleDetails(schedule) {
   return [
     schedule.remark && notice(schedule.state === "waiting" || counts.refused ? "warning" : "info",
       text(sentence(schedule.remark))),
-    schedule.orphan && notice("warning", "No program or daemon file defines this schedule any ",
+    schedule.orphan && schedule.state !== "finished" && notice("warning", "No program or daemon file defines this schedule any ",
       "more, but it still fires. To end it, run ", code("headrace schedule remove NAME"), "."),
     stats([
       { label: "Next run", value: relativeTime(nextTimes(schedule)[0]) },
