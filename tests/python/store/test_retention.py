@@ -31,7 +31,7 @@ def worker(store: Daemon) -> Iterator[headrace.Node]:
         yield node
 
 
-def give_up(job: headrace.Job) -> None:
+def give_up(job: headrace.RunningJob) -> None:
     raise headrace.GiveUp("the bank is down")
 
 
@@ -51,12 +51,12 @@ def test_the_oldest_results_of_any_queue_give_way_and_say_why(worker: headrace.N
 def test_results_give_way_before_an_add_is_refused(worker: headrace.Node) -> None:
     for _ in range(8):
         worker.jobs.add("large.result").result(20)
-    assert worker.jobs.count("SUCCEEDED") == 8
+    assert worker.jobs.count(state="SUCCEEDED") == 8
     with pytest.raises(headrace.Full):
         for _ in range(300):
             worker.jobs.add("waiting", payload=MEGABYTE)
-    assert worker.jobs.count("SUCCEEDED") == 1
-    assert worker.jobs.count("QUEUED") > 180  # So they have got the space of the results.
+    assert worker.jobs.count(state="SUCCEEDED") == 1
+    assert worker.jobs.count(state="QUEUED") > 180  # So they have got the space of the results.
 
 
 @pytest.mark.slow
