@@ -320,7 +320,7 @@ void ProgressWatch::metrics(MetricList& out) const {
   out.gauge("headrace_failing_topic_seconds", longest[Part::kTopic],
             "How long the runs of a topic have been unsuccessful.");
   out.gauge("headrace_discarded_work_seconds", longest[Part::kDiscards],
-            "How long jobs or durable events have been discarded steadily.");
+            "How long jobs have been discarded steadily.");
 }
 
 // A stall is logged once. It ends only when it no longer counts at the shortest limit.

@@ -58,16 +58,10 @@ def parents_that_hand_back(farm):
 def corrected_clock(farm):
     anvil = farm.ready_daemon("anvil")
     overwrite(anvil.clock, 3600)
-    farm.run("schedule set clean 'every 1s' --event cleaned")
+    farm.run("schedule set clean 'every 1s' --event cleaned --require 0")
     overwrite(anvil.clock, 0)
 
-    def cure(troubles):
-        # Without a subscriber, the schedule's events would be reported as discarded work.
-        node = headrace.Node(data=farm.folder / "office", join=anvil.endpoint, beacon=False)
-        farm.enter_context(node).subscribe("cleaned", lambda _: None, durable="cleaner")
-        apply(troubles["schedule.stalled"], 2)
-
-    return anvil, cure
+    return anvil, lambda troubles: apply(troubles["schedule.stalled"], 2)
 
 
 def hung_webhook(farm):
