@@ -309,7 +309,7 @@ def test_a_full_backlog_refuses_its_own_events_and_loses_none(site):
     site.small_disk("shop", "bank")
     shop, bank = site.two("bill")
     bank.do("listen('bill', disk_percent=1).unregister()")
-    shop.do("node.register('stock', id, durable='stock').unregister()")
+    shop.do("node.register('stock', id, durable='stock') and None")
     # The inbox fills first, and then the publisher's stream.
     shop.do("globals().update(numbers=itertools.count(), sent=[])")
     shop.until(

@@ -89,7 +89,7 @@ def test_require_counts_durable_destinations_alone_and_a_refusal_stores_nothing(
 
 def test_a_new_registration_gets_no_earlier_events(site):
     shop, bank = site.two()
-    wait_for(lambda: send(shop, 1)[0][2:4] == (0, True))
+    wait_for(lambda: send(shop, 1, require=0)[0][2:4] == (0, True))
     settle(shop)
     heard = listen(bank, shop)
     send(shop, 2)
@@ -120,8 +120,8 @@ def test_neighbouring_ids_are_told_apart(site):
 
 def test_a_repeated_id_is_told_so_and_goes_to_no_newer_destination(site):
     shop, bank = site.two()
-    wait_for(lambda: send(shop, 0)[0].routed)
-    (first,) = send(shop, 1)
+    wait_for(lambda: send(shop, 0, require=0)[0].routed)
+    (first,) = send(shop, 1, require=0)
     settle(shop)
     heard = listen(bank, shop)
     (again,) = send(shop, 1, id=first.id)
@@ -223,7 +223,7 @@ def test_a_catch_all_hears_only_what_nobody_registered_for(site):
     bank.close()
     wait_for(lambda: "offline" in stream(shop).why)
     send(shop, 2)
-    send(shop, 3, topic="other")
+    send(shop, 3, topic="other", require=0)
     rest.expect(3)
     shop.publish("order.paid", {"n": 4})
     rest.expect(3, 4)
@@ -354,7 +354,7 @@ def test_registering_again_changes_the_terms_and_keeps_what_waits(site):
     heard = listen(bank, topic="refund.>")
     assert not first.registration.unregister()
     wait_for(lambda: stream(shop).topic.startswith("refund"))
-    send(shop, 2)
+    send(shop, 2, require=0)
     send(shop, 3, topic="refund.made")
     heard.expect(1, 3)
 

@@ -164,7 +164,7 @@ def test_a_registration_stays_removed_when_its_node_returns(site):
     site.open("till", shop, data=None).outbox.remove("bill")
     bank = site.open("bank", shop)
     wait_for(lambda: not labels(bank))
-    assert send(shop, 3)[0].destinations == 0
+    assert send(shop, 3, require=0)[0].destinations == 0
     heard = listen(bank, shop)
     send(shop, 4)
     heard.expect(4)

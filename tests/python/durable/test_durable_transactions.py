@@ -151,7 +151,7 @@ def test_it_takes_up_to_its_limits(site, most, size):
     till, payload = site.open("till", shop, data=None), bytes(size)
     fits, over = till.transaction(), till.transaction()
     for tx in [fits, over] * most:
-        tx.publish("a", payload=payload)
+        tx.publish("a", payload=payload, require=0)
     assert len(fits.commit().events) == most
     with pytest.raises(headrace.Full):
         over.publish("a", payload=payload)

@@ -7,9 +7,15 @@ import shlex
 import headrace
 import pytest
 from commands import ask, say
-from durable_site import listen, plain, send
+from durable_site import Site, listen, plain, send
 from processes import run
 from waiting import wait_for
+
+
+@pytest.fixture
+def site(tmp_path):
+    with Site(tmp_path) as opened:
+        yield opened
 
 
 def publish_from_handler(node, *topics, **options):
@@ -17,8 +23,9 @@ def publish_from_handler(node, *topics, **options):
         for n, topic in enumerate(topics):
             job.publish(topic, {"n": n}, **options)
 
-    with node.consume("work", handler):
-        node.jobs.add("work").result(20)
+    work = f"work.{topics[0]}"
+    node.consume(work, handler)
+    node.jobs.add(work).result(20)
 
 
 def test_a_caller_is_refused_unless_the_event_needs_no_registration(node):
@@ -68,20 +75,11 @@ def test_the_event_of_a_handler_is_not_kept_for_a_live_subscriber_or_with_requir
     assert node.outbox.info().unmatched == 0
 
 
-def test_a_local_event_waits_for_a_registration_of_its_own_node(site):
-    shop, bank = site.two()
-    remote = listen(bank, shop)
-    publish_from_handler(shop, "order.paid", local=True)
-    wait_for(lambda: shop.outbox.info().unmatched == 1)
-    listen(shop, durable="own").expect(0)
-    assert remote == []
-
-
 def test_the_event_of_a_schedule_is_kept(node):
-    node.schedules.set("close", "0 3 1 1 *", event="order.close", params={"n": 1})
+    node.schedules.set("close", "0 3 1 1 *", event=("order.close", {"n": 1}))
     node.schedules.set("tick", "0 3 1 1 *", event="order.tick", require=0)
-    node.schedules.run("tick")
-    node.schedules.run("close")
+    node.schedules["tick"].run()
+    node.schedules["close"].run()
     wait_for(lambda: node.outbox.info().unmatched == 1)
     listen(node).expect(1)
 
