@@ -408,6 +408,7 @@ def test_the_daemons_file_says_what_becomes_of_unwanted_events(db, tmp_path):
             outbox.publish(db.own, f"order.{way}", table=f"to_{way}")
             file.write(f'[[relay]]\ndatabase = "{db.url}"\ntable = "to_{way}"\n')
             file.write(f'no-destination = "{way}"\n')
+    config.chmod(0o600)  # The URL may hold a password.
     db.own.commit()
     with Daemon("--data", str(tmp_path / "data"), "--config", str(config)) as daemon:
         assert "order.wait" in daemon.stderr.line_with("Start its subscriber")

@@ -97,7 +97,7 @@ TEST_CASE("A refused node does not hide the trouble of a call's owner") {
   producer.peer->on_heard_of(w.now, stranger.id(), "c9");
   w.settle();
   const auto add = w.next_call();
-  producer.peer->ask(w.now, add, call::AddJobs{false, {w.new_job()}}, w.now.mono + 2s);
+  producer.peer->ask(w.now, add, call::AddJobs{false, {new_job()}}, w.now.mono + 2s);
   w.advance(3s);
   const std::string& message = producer.answers.at(add).error().message;
   CHECK_THAT(message, Catch::Contains("the replica set main has no primary"));
