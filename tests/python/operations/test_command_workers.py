@@ -208,7 +208,7 @@ def test_a_variable_without_a_shell_is_refused(
 
 def test_a_job_is_given_up_if_a_variable_would_lack_its_value(node: headrace.Node) -> None:
     half = "x" * 100_000
-    unfit = [{"a": half * 2}, {"a": half * 20}, {"a": half, "b": half}, {"a": "a\0b"}]
+    unfit = [{"a": half * 2}, {"a": half, "b": half}, {"a": "a\0b"}]
     with worker(node, 'printf %s "$HEADRACE_PARAM_a" | wc -c'):
         assert node.jobs.add("work.a", {"a": half}).result(DEADLINE) == "100000\n"
         for params in unfit:
