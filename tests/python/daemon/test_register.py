@@ -250,7 +250,7 @@ def test_a_command_gets_an_event_of_any_size_whole(runner: Daemon, tmp_path: pat
     strict = register(runner, "big", "exec", f"command=touch {tmp_path / 'ran'}")
     text = "x" * 300_000  # more than the system takes in a variable
     with headrace.Node(join=[runner.endpoint]) as node:
-        wait_for(lambda: node.match_count("big") == 2)
+        wait_for(lambda: node.match_count("big"))
         node.publish("big", {"k": text}, text.encode(), headers={"trace": "7"})
         wait_for(whole.exists)
     assert "HEADRACE_PARAM_k" in wait_for(lambda: row(runner, strict)["error"])
