@@ -277,8 +277,13 @@ NodeId Scheduler::unheard_store(WallTime since) const {
 }
 
 bool Scheduler::may_fill_gap(const Entry& entry) const {
-  const Gaps& gaps = entry.mark->gaps;
-  return !gaps.empty() && unheard_store(gaps.oldest().through).is_zero();
+  if (entry.mark->gaps.empty()) return false;
+  const auto& gap = entry.mark->gaps.oldest();
+  const auto due = entry.times->next(gap.after);
+  if (!due || *due > gap.through) return true;  // Nothing is left to fire.
+  // A node whose clock is ahead leaves a gap that ends in this node's future.
+  const WallTime now = looked_at_.value_or(back_at_);
+  return *due <= now && unheard_store(gap.through <= now ? gap.through : *due).is_zero();
 }
 
 bool Scheduler::hear(const Mark& told) {

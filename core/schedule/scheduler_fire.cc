@@ -108,7 +108,7 @@ std::uint64_t Scheduler::fill_gap(Turn& turn, Entry& entry) {
   if (due > gap.through) {
     pause.passed = gap.through;
   } else if (due > entry.filled_through && entry.times->is_missed(due, turn.wall)) {
-    pause = entry.times->sort_out_range(due, gap.through);
+    pause = entry.times->sort_out_range(due, std::min(gap.through, turn.wall));
     if (entry.record.definition.catch_up == CatchUp::kAll) entry.filled_through = pause.through;
   }
   if (due > gap.through || pause.passed >= due) {

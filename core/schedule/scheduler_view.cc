@@ -35,7 +35,7 @@ std::string Scheduler::gap_remark(const Entry& entry) const {
   const auto& gap = entry.mark->gaps.oldest();
   const auto due = entry.times->next(gap.after);
   const NodeId store = unheard_store(gap.through);
-  if (!due || *due > gap.through || store.is_zero()) return {};
+  if (!due || *due > gap.through || store.is_zero() || exchange_.is_there(store)) return {};
   auto name = port_.name_of(store);
   if (name.empty()) name = store.hex();
   return "its time " + format_rfc3339(*due) + " is not caught up until store " + name +

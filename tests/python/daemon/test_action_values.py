@@ -89,8 +89,8 @@ def test_the_content_type_decides_how_a_body_is_escaped(daemon: Daemon) -> None:
 
 
 def test_braces_in_a_url_need_a_choice(daemon: Daemon) -> None:
-    done = run("register", "add", "a", "webhook", "url=http://127.0.0.1/{n}", *at(daemon))
-    assert done.returncode != 0 and "url-template=false" in done.stderr
+    done = run("register", "add", "a", "webhook", "url=http://127.0.0.1/{n}", *at(daemon), code=2)
+    assert "url-template=false" in done.stderr
     request = request_for(daemon, "/{n}?q={n}", "url-template=false")
     assert urllib.parse.unquote(request.path) == "/{n}?q={n}"
 

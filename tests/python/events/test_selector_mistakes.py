@@ -39,5 +39,4 @@ def test_each_interface_refuses_a_comparison_that_is_never_true(tmp_path):
             ["register", "add", "a", "null", f"where={where}"],
             ["job", "remove", "--where", where, "--yes"],
         ):
-            done = run(*command, "--node", daemon.endpoint)
-            assert done.returncode != 0 and "never true" in done.stderr
+            assert "never true" in run(*command, "--node", daemon.endpoint, code=2).stderr

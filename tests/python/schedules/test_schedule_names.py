@@ -39,7 +39,7 @@ def command(node, tmp_path):
 @pytest.mark.parametrize("launcher", [[], LAUNCHER], ids=["scripts", "one launcher"])
 def test_a_second_program_is_refused_but_another_version_is_not(command, launcher):
     def start(script, result):
-        return run_command([sys.executable, *launcher, *command(script, result)])
+        return run_command([sys.executable, *launcher, *command(script, result)], code=None)
 
     with Process([sys.executable, *launcher, *command("1/shop.py", "carts"), "stay"]) as shop:
         shop.line()
@@ -53,7 +53,7 @@ def test_a_second_program_is_refused_but_another_version_is_not(command, launche
 @pytest.mark.slow
 def test_a_stopped_program_keeps_its_name_and_its_waiting_job(node, command):
     def declares(script, result):
-        done = run_command([sys.executable, *command(script, result)])
+        done = run_command([sys.executable, *command(script, result)], code=None)
         wait_for(lambda: [one.state for one in node.members()].count("alive") == 1)
         return done.returncode == 0
 

@@ -177,16 +177,15 @@ void ScheduleLedger::check_gap(const Time& missing, const Time& next) {
 void ScheduleLedger::finish(const SchedulePlan& plan, WallTime until) {
   const ScheduleDefinition& rules = plan.definition;
   const schedule::Mark mark = marks_at(plan.home)[plan.name];
+  // A node whose clock is ahead may have left a gap that the home's clock has not passed yet.
+  const WallTime through = mark.gaps.empty() ? mark.through : mark.gaps.oldest().after;
   // A clock that was set far back may not have come to the first time yet.
-  if (std::max(mark.through, plan.answered) < until - plan.every - rules.jitter)
-    ledger_.broken(Check::kFiresAll,
-                   plan.name + " stands still at " + format_rfc3339(mark.through));
-  if (!mark.gaps.empty())
-    ledger_.broken(Check::kFiresAll, plan.name + " still puts off times, though all have met");
+  if (std::max(through, plan.answered) < until - plan.every - rules.jitter)
+    ledger_.broken(Check::kFiresAll, plan.name + " stands still at " + format_rfc3339(through));
   const bool skips = rules.overlap == Overlap::kSkip;
   std::uint64_t times = 0, unsure = 0, fired = 0;
   const Time* missing = nullptr;
-  for (auto due = time_behind(plan.asked, plan.every); due <= mark.through; due += plan.every) {
+  for (auto due = time_behind(plan.asked, plan.every); due <= through; due += plan.every) {
     const Time& time = times_.at(schedule::firing_id(plan.name, due));
     const auto jobs = jobs_for(time);
     ledger_.evaluated({Check::kFiresAll});
