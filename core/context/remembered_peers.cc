@@ -39,17 +39,21 @@ std::vector<std::string> RememberedPeers::endpoints_to_dial(const PeerConfig& no
   return endpoints;
 }
 
+// The programs that have found a service at the default address follow that address.
 std::map<NodeId, std::string> RememberedPeers::stores_to_greet(const PeerConfig& node) const {
   auto stores = stores_;
-  if (node.open_endpoint.empty()) return stores;
-  // The programs that have found a service at the default address follow that address. A program
-  // that names its seeds may have chosen another installation than the one that it once discovered.
-  const bool is_elsewhere = node.is_service && node.control_endpoint != node.open_endpoint;
-  if (is_elsewhere)
-    std::erase_if(stores, [this](const auto& one) { return !is_service(one.first); });
-  if (!node.is_service && !node.seeds.empty())
-    std::erase_if(stores, [&](const auto& one) { return one.second == node.open_endpoint; });
+  if (node.is_service && !node.open_endpoint.empty() && node.control_endpoint != node.open_endpoint)
+    std::erase_if(stores, [this](const auto& store) { return !is_service(store.first); });
   return stores;
+}
+
+// A program that names its seeds may have chosen another installation than the one that it once
+// discovered. If not, the seeds tell it of that store again.
+RememberedPeers RememberedPeers::read(const Snapshot& store, const PeerConfig& node) {
+  auto peers = read(store);
+  if (!node.is_service && !node.seeds.empty() && !node.open_endpoint.empty())
+    std::erase_if(peers.stores_, [&](const auto& one) { return one.second == node.open_endpoint; });
+  return peers;
 }
 
 void RememberedPeers::update(const NodeId& self, const Membership& membership,

@@ -23,6 +23,8 @@ class RememberedPeers final {
  public:
   // An unreadable row counts as empty, because a node also finds the others through its seeds.
   static RememberedPeers read(const Snapshot& store);
+  // Forgets a store that the node's present options have replaced.
+  static RememberedPeers read(const Snapshot& store, const PeerConfig& node);
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const std::map<NodeId, std::string>& stores() const { return stores_; }

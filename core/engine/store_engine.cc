@@ -56,7 +56,7 @@ StoreEngine::StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& 
              })} {}
 
 Result<void> StoreEngine::open(const Snapshot& store) {
-  peers_ = RememberedPeers::read(store);
+  peers_ = RememberedPeers::read(store, node_.config);
   if (!node_.config.is_replica_set) {  // A set finds the cluster through its hosts.
     for (const auto& [id, endpoint] : peers_.stores_to_greet(node_.config))
       node_.membership.look_for(id, endpoint);

@@ -226,7 +226,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());
     snapshot = std::move(*taken);
-    if (!config.is_replica_set) config.remembered = RememberedPeers::read(*snapshot).endpoints_to_dial(config);
+    if (!config.is_replica_set) config.remembered = RememberedPeers::read(*snapshot, config).endpoints_to_dial(config);
   }
   const auto& setup = parts_.setup;
   if (snapshot && era_ == 1 && setup.internal.service.load) {
