@@ -51,6 +51,7 @@ def test_a_job_commits_with_the_transaction_and_the_migration_is_reversible(site
         with connection.cursor() as cursor:
             cursor.execute("SELECT id, topic FROM headrace_outbox")
             assert cursor.fetchall() == [(kept.id, "django.shop.tasks.echo")]
+            cursor.execute("DELETE FROM headrace_outbox")
 
         call_command("migrate", "headrace", "zero", verbosity=0)
         assert connection.introspection.table_names() == ["django_migrations"]
