@@ -115,6 +115,20 @@ def test_a_hook_sees_the_outcome_and_may_read_stopping_after_the_task(tmp_path, 
     assert seen == [state] == [state_after_restart(tmp_path, id)]
 
 
+def test_an_async_task_runs_on_an_asyncio_node_with_the_same_rule(tmp_path):
+    @headrace.App("shop").task
+    async def work() -> None:
+        await polls(headrace.current_job())
+
+    async def main():
+        async with aio.Node(data=tmp_path) as node:
+            node.consume(work.topic, work.arun_job)
+            await (await node.jobs.add(work.topic, soft_time_limit=0.02, max_attempts=1))
+
+    with pytest.raises(headrace.JobFailed, match="soft time limit"):
+        asyncio.run(asyncio.wait_for(main(), DEADLINE))
+
+
 async def polls(job):
     while not job.stopping:
         await asyncio.sleep(0.005)

@@ -70,6 +70,10 @@ class RunningJob:
         return self._sync.stop_reason
 
     @property
+    def _stop_reason(self) -> StopReason | None:
+        return self._sync._stop_reason
+
+    @property
     def added(self) -> datetime:
         return self._sync.added
 
@@ -92,11 +96,17 @@ class RunningJob:
     json = forwarded(_headrace.RunningJob.json)
     progress = forwarded(_headrace.RunningJob.progress)
     log = forwarded(_headrace.RunningJob.log)
-    mark_complete = forwarded(_headrace.RunningJob.mark_complete)
     publish = forwarded(_headrace.RunningJob.publish)
     add = forwarded(_headrace.RunningJob.add)
     add_workflow = forwarded(_headrace.RunningJob.add_workflow)
     parts = forwarded(_headrace.RunningJob.parts)
+
+    def mark_complete(self) -> None:
+        """Declares that the work is done, like `headrace.RunningJob.mark_complete()`."""
+        self._sync.mark_complete()
+
+    def _may_have_left_work(self, has_result: bool, /) -> bool:
+        return self._sync._may_have_left_work(has_result)
 
     async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         """Saves a checkpoint like `headrace.RunningJob.keep()`."""
@@ -110,7 +120,6 @@ class _JobInTest(RunningJob):
         self._sync = job
         for name in "json", "progress", "log", "publish", "add", "add_workflow", "parts":
             setattr(self, name, getattr(job, name))
-        self.mark_complete = job.mark_complete
 
     async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         return self._sync.keep(name, value, timeout)
