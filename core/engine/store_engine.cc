@@ -221,8 +221,8 @@ void StoreEngine::set_room(bool room, std::uint64_t spare_bytes) {
   parts_.owner->segments().set_spare_bytes(spare_bytes);
   if (std::exchange(parts_.room, room) == room || parts_.retired) return;
   const Error full{Code::kFull, "the disk of node " + node_.config.name +
-                                    " is full: free some space and add again; nothing that was "
-                                    "stored is lost"};
+                                    " is full: free some space and add again; no unfinished job "
+                                    "is lost"};
   parts_.owner->admission().refuse_adds(room ? std::nullopt : std::optional(full));
   parts_.owner->tag_index().set_room(room);
 }

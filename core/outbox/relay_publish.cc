@@ -76,7 +76,7 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, So
       return fail(
           Code::kFull,
           "the disk of node " + config_.name +
-              " is full: free some space and publish again; nothing that was stored is lost");
+              " is full: free some space and publish again; no stored event is lost");
     }
     event.node = config_.self;
     event.time = now.wall;

@@ -88,8 +88,7 @@ class Node:
         beacon: Discovers your user's nodes on this machine, or with `lan` the nodes on the network.
         keep_results: How long succeeded jobs are retained. GIVEN_UP and ERROR jobs stay until they
             are retried or removed. Other finished jobs stay for a week, or this long if longer.
-        keep_results_count: The most succeeded jobs that each queue retains. By default, as many as
-            fit into a share of the disk and of the memory.
+        keep_results_count: The most succeeded jobs to retain per queue. By default, all that fit.
         parallel: The most job handlers that run at once, over all consumers. By default, no limit.
         moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
             other copy runs.
