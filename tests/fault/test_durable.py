@@ -354,3 +354,29 @@ def test_a_relay_passes_by_the_rows_of_a_full_backlog(site):
     shop.do("listen('bill', disk_percent=1)")
     wait_for(lambda: len(site.noted("bill")) == 12, 30, "all rows")
     assert site.noted("bill") == list(range(12))
+
+
+RELAYED_UNMATCHED = """
+import sqlite3
+from headrace import outbox
+db, heard = sqlite3.connect(f"{folder}/shop.db"), []
+outbox.create(db)
+for n in range(45):
+    outbox.publish(db, f"order.t{n % 3}", {"n": n}, os.urandom(1 << 20))
+outbox.publish(db, "stock")
+outbox.add(db, "invoice")
+db.commit()
+node.register("stock", heard.append, durable="stock")
+node.relay(f"sqlite:{folder}/shop.db")
+"""
+
+
+def test_a_relay_passes_by_unmatched_rows_beyond_their_limit(site):
+    site.small_disk("shop")
+    shop = site.start("shop")
+    shop.do(f"exec({RELAYED_UNMATCHED!r}, globals())")
+    shop.until("heard and node.jobs.count() == 1")
+    assert shop.ask("box.info().unmatched_percent == 100 and box.info().unmatched < 45")
+    shop.do("listen('bill')")
+    wait_for(lambda: len(site.noted("bill")) == 45, 60, "all rows")
+    assert site.noted("bill") == list(range(45))
