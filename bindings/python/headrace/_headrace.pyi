@@ -90,10 +90,8 @@ class Node:
             are retried or removed. Other finished jobs stay for a week, or this long if longer.
         keep_results_count: The most succeeded jobs to retain per queue. By default, all that fit.
         parallel: The most job handlers that run at once, over all consumers. By default, no limit.
-        moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
-            other copy runs.
-        force: Starts although `data` is a backup, or although the store is new and takes the name
-            and address of a stopped store that has unfinished work. Otherwise raises `Invalid`.
+        moved: Skips the start-up hold of a moved or restored `data`. No other copy may be running.
+        force: Starts on a backup, or as a new store in place of a stopped one with unfinished work.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored. A node on loopback uses the latter only
             if a seed in `join` is secure, and then listens where that seed can reach it.
@@ -102,10 +100,8 @@ class Node:
         allow_users: The names or numeric IDs of the users of this machine whom a node in plain
             text admits, besides its own user and root. Implies `private`.
         replica_listen: A fixed endpoint for the replica set, while this node is its primary.
-        unix_sockets: Uses Unix sockets instead of TCP for events and jobs, between plain nodes of
-            one user and machine.
-        shared_memory: Exchanges large event payloads with your user's other nodes on this machine
-            through shared memory.
+        unix_sockets: Uses Unix sockets instead of TCP between plain nodes of one user and machine.
+        shared_memory: Uses shared memory for large events between nodes of one user and machine.
         shared_memory_size: The most shared memory that this node uses for its own payloads, in
             bytes, from 1 to 512 MiB. By default 512 MiB, or an eighth of the container's memory
             limit if that is less.
