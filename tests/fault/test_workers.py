@@ -198,7 +198,8 @@ def test_the_completion_of_a_worker_that_stood_still_past_its_lease_is_refused(c
 def test_a_handler_under_a_limit_is_told_to_stop_when_its_owner_stands_still(cluster):
     with cluster.here() as node:
         node.queues["default"].set(lease="1s", concurrency=1)
-        added = add(node, 1, "while job.deliveries == 1 and not job.stopping: time.sleep(0.01)")
+        waits = "while job.deliveries == 1 and not job.stopping: time.sleep(0.01)"
+        added = add(node, 1, f"{waits}\njob.mark_complete()")
     owner = cluster.owner()
     cluster.worker(owner)
     wait_for(cluster.notes, DEADLINE)
