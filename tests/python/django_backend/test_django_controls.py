@@ -39,6 +39,12 @@ def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
                 assert '"deadline": "20' in cursor.fetchone()[0]
                 transaction.set_rollback(True)
             assert "has no argument order" in raises(headrace.Invalid, charge.enqueue)
+            assert "names no parameter" in raises(
+                headrace.Invalid, task_options(key="{ordr}"), lambda order: None
+            )
+            assert "pass the option key" in raises(
+                headrace.Invalid, app.client.jobs.add, "django.shop.controls.charge"
+            )
             assert "for a copy" in raises(TypeError, task_options(backoff=1), charge.using())
             assert app.client.schedules["django.shop.controls.report"].run().info().key == (
                 "report-north"

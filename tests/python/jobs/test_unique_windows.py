@@ -55,8 +55,8 @@ def test_an_unfinished_job_holds_its_key_after_the_window_also_after_a_restart(t
         assert add(node).id == first.id
     with headrace.Node(data=tmp_path) as node:
         assert add(node).id == first.id
-        with node.consume("sweep", lambda _: 7):
-            first.result(DEADLINE)
+        node.consume("sweep", lambda _: 7)
+        first.result(DEADLINE)
     with headrace.Node(data=tmp_path) as node:
         assert not add(node).existed
 

@@ -6,6 +6,7 @@ from contextlib import closing
 import headrace
 import pytest
 from headrace import WorkflowSpec, outbox
+from headrace._values.metadata import with_order
 from processes import DEADLINE
 
 ID = "17" * 16
@@ -106,3 +107,10 @@ def test_a_different_event_refuses_its_whole_transaction(node):
             transaction.publish("order.paid", {"n": 2}, id=id)
     assert node.jobs.count() == 0
     assert node.publish("order.paid", {"n": 1}, durable=True, id=ID).repeated
+
+
+def test_the_order_of_a_dict_in_a_typed_event_does_not_count(node):
+    node.subscribe("order", lambda event: None, durable="billing")
+    for lines in {"pen": 1, "ink": 2}, {"ink": 2, "pen": 1}:
+        stored = node.publish("order.paid", with_order({"lines": lines}), durable=True, id=ID)
+    assert stored.repeated

@@ -319,14 +319,10 @@ def test_enqueue_holds_back_every_job_but_the_error_handler(real, tmp_path, way,
     wait_for(lambda: calls == [("me", job.id, "ERROR")])
 
 
-@pytest.mark.filterwarnings("error")
-def test_using_warns_if_it_delays_only_the_last_of_several_jobs(headrace_app):
-    price.bind(1).using(delay=5).then(shown.using(delay=5)).using(priority=1, delay=None)
-    with pytest.warns(RuntimeWarning, match=r"enqueue\(delay=") as warned:
-        priced(1).then(total).using(delay=5).enqueue()
-    priced(1).then(total).enqueue(delay=7)
-    assert warned[0].filename == __file__
-    assert [job.options.get("delay") for job in headrace_app.jobs] == [None, 7, 5, 7]
+def test_using_delays_every_job_of_a_workflow(headrace_app):
+    priced(1).then(total).using(delay=5).enqueue()
+    priced(1).then(total).using(delay=5).enqueue(delay=7)
+    assert [job.options.get("delay") for job in headrace_app.jobs] == [5, 7, 5, 7]
 
 
 def test_the_plain_async_handle_counts_and_retries(node):
