@@ -19,6 +19,7 @@ NewJob unique_job(UniqueUntil until, Millis window = {}) {
   job.extras.edit().unique = "u";
   job.extras.edit().unique_until = until;
   job.extras.edit().unique_for = window;
+  if (window != Millis{}) job.extras.edit().unique_after = UniqueAfter::kAny;
   return job;
 }
 
@@ -121,7 +122,7 @@ TEST_CASE("A unique key that has travelled there and back still belongs to its f
 }
 
 TEST_CASE("A job that is added during a move does not take the unique key of a job that has left") {
-  const auto window = GENERATE(Millis{}, Millis{std::chrono::hours{24}});
+  const auto window = GENERATE(Millis{}, Millis{1}, Millis{std::chrono::hours{24}});
   const bool restarts = GENERATE(false, true);
   TravelWorld w;
   w.share();

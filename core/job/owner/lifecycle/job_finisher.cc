@@ -40,6 +40,11 @@ Millis key_is_held_for(const Job& job, WallTime now) {
   return std::chrono::ceil<Millis>(added + extras.unique_for - now);
 }
 
+bool can_repeat(const Job& job, const UniqueKeys::Holder& holder, WallTime now) {
+  const bool is_unfinished = holder.outlasts_window || holder.until == StoreTime::max();
+  return is_unfinished || key_is_held_for(job, now) != Millis{};
+}
+
 void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   Lane& lane = queues_.lane(job->lane);
   job->state = state;
@@ -144,12 +149,12 @@ bool JobFinisher::end_if_stopped(Turn& turn, const JobPtr& job) {
 bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
   const JobExtras& extras = *job->extras;
   if (!queues_.lane(job->lane).queue->spec.cluster || job->deliveries > 0 ||
-      extras.unique_until == UniqueUntil::kStarted || key_is_held_for(*job, turn.wall) == Millis{})
+      extras.unique_until == UniqueUntil::kStarted || extras.unique.empty())
     return false;
   const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job->topic, extras.unique), turn);
   if (!holder || holder->id == job->id || holder->predecessor == job->id ||
-      holder->id == extras.retry_of)
+      holder->id == extras.retry_of || !can_repeat(*job, *holder, turn.wall))
     return false;
   storage_.workflows().on_duplicate(turn, *job);
   cancel_waiting(turn, job, JobState::kDropped, why_key_is_taken(holder->id));

@@ -21,6 +21,8 @@ const char* why_ended(JobState state, const Job& job);  // Also names the cause 
 std::string why_key_is_taken(const JobId& holder);
 // The rest of the window of the job's unique key. max() means that the key has no window.
 Millis key_is_held_for(const Job& job, WallTime now);
+// Whether the job can be a duplicate of `holder`. After its window, that must be an unfinished job.
+bool can_repeat(const Job& job, const UniqueKeys::Holder& holder, WallTime now);
 
 class JobFinisher final {
  public:

@@ -257,8 +257,7 @@ bool JobImporter::take_key(Turn& turn, Job& job, TransferLabel::Purpose purpose,
   const auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
   const auto holder = keys.find(name, turn);
   if (holder && holder->predecessor == job.id) return true;
-  // A job whose window has ended is no duplicate of a job that was added here in the meantime.
-  if (held_for == Millis{} && holder && holder->id != job.id) return true;
+  if (holder && holder->id != job.id && !can_repeat(job, *holder, turn.wall)) return true;
   const bool inherits = holder && UniqueKeys::passes_on(*holder, job.params);
   const bool is_asked_for = purpose == TransferLabel::Purpose::kBequest &&
                             job.extras->unique_for != Millis{} &&
