@@ -1,4 +1,4 @@
-// TombstoneSweeper: erases the tombstones of jobs that moved away (core/job_store/tombstones.h),
+// TombstoneSweeper: erases the tombstones of jobs that moved away (core/job_store/ids/tombstones.h),
 // once their new owners have forgotten the ids.
 //
 // Every ten minutes it asks the node that took a job whether that node still remembers the id. If

@@ -1,2 +1,2 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 headrace_part(job_store SOURCES ${sources} DEPENDS base value wire rows topic selector queue call store turn)

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bitset>
 
+#include "core/job_store/ids/tombstones.h"
 #include "core/job_store/rows.h"
-#include "core/job_store/tombstones.h"
 
 namespace headrace::job {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "core/job_store/filter.h"
 #include "core/job_store/fold.h"
+#include "core/job_store/ids/tombstones.h"
 #include "core/job_store/tag_index.h"
-#include "core/job_store/tombstones.h"
 #include "core/job_store/workflow_segments.h"
 #include "core/turn/turn.h"
 

@@ -14,8 +14,8 @@
 #include "core/job/queues/sorted_lanes.h"
 #include "core/job/queues/topic_progress.h"
 #include "core/job/topic_set.h"
+#include "core/job_store/ids/tombstones.h"
 #include "core/job_store/record.h"
-#include "core/job_store/tombstones.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/queue.h"
 

@@ -1,5 +1,5 @@
 // An add that is repeated under its id is one job, wherever the job has moved.
-#include "core/job_store/tombstones.h"
+#include "core/job_store/ids/tombstones.h"
 #include "tests/unit/peer/test_client.h"
 #include "tests/unit/peer/travel_world.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/job/owner/lifecycle/add_request.h"
-#include "core/job_store/tombstones.h"
+#include "core/job_store/ids/tombstones.h"
 
 namespace headrace::job {
 

@@ -4,7 +4,7 @@
 #include <unordered_map>
 
 #include "core/base/utf8.h"
-#include "core/job_store/tombstones.h"
+#include "core/job_store/ids/tombstones.h"
 
 namespace headrace::job {
 namespace {

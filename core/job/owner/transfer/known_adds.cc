@@ -1,6 +1,6 @@
 #include "core/job/owner/transfer/known_adds.h"
 
-#include "core/job_store/tombstones.h"
+#include "core/job_store/ids/tombstones.h"
 
 namespace headrace::job {
 namespace {

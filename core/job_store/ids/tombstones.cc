@@ -1,4 +1,4 @@
-#include "core/job_store/tombstones.h"
+#include "core/job_store/ids/tombstones.h"
 
 #include "core/call/job/task_params.h"
 

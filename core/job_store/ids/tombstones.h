@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "core/job_store/job_content.h"
+#include "core/job_store/ids/job_content.h"
 #include "core/job_store/segment.h"
 
 namespace headrace::job {
