@@ -235,7 +235,7 @@ async def test_a_handler_can_unregister_itself(tmp_path: Path, durable: str | No
             results.put_nowait(await registration.unregister())
 
         registration = await node.register("t", handle, durable=durable)
-        await node.publish_durable("t")
+        await node.publish_durable("t", require=0)
         assert await results.get()
 
 

@@ -113,7 +113,7 @@ def test_neighbouring_ids_are_told_apart(site):
     shop, _, heard = site.billing()
     ids = [5, 3, 4, 1, 2, 2**64 - 1, 2**64, 2**128 - 1]
     for n, id in enumerate(ids * 2):
-        send(shop, n, id=f"{id:032x}")
+        send(shop, n % len(ids), id=f"{id:032x}")
     send(shop, 99)
     heard.expect(*range(8), 99)
 
