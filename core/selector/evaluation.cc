@@ -88,8 +88,7 @@ class Evaluation final {
     }
     const auto& value = operand(step.first);
     if (step.op == Op::kIsNull) return to_truth(value.is_null());
-    if (value.is_null()) return Truth::kUnknown;
-    if (!value.is_text()) return Truth::kFalse;
+    if (!value.is_text()) return Truth::kUnknown;
     if (step.op == Op::kLike) {
       return to_truth(program_.patterns[step.extra].matches(value.view()));
     }

@@ -1,7 +1,9 @@
 #include "core/selector/operand.h"
 
+#include <charconv>
 #include <cmath>
 #include <compare>
+#include <optional>
 
 #include "core/selector/same_text.h"
 
@@ -69,6 +71,23 @@ bool holds(Comparison how, std::partial_ordering order) {
   return false;
 }
 
+// The value of a text such as "-9.50".
+std::optional<double> decimal_in(std::string_view text) {
+  if (text.find_first_not_of("-.0123456789") != std::string_view::npos) return {};
+  double value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc{} && end == text.data() + text.size() ? std::optional(value)
+                                                                  : std::nullopt;
+}
+
+// Python's Decimal is stored as a text, and "9.50" must come before "50".
+std::partial_ordering order_of_texts(std::string_view left, std::string_view right) {
+  const auto a = decimal_in(left), b = a ? decimal_in(right) : std::nullopt;
+  if (!a || !b) return left <=> right;
+  if (*a != *b || left.size() != right.size()) return *a <=> *b;
+  return *a < 0 ? right <=> left : left <=> right;  // A double holds only 15 digits.
+}
+
 Operand narrow(Wide value) {
   if (value >= 0) {
     return value <= Wide{UINT64_MAX} ? Operand::exact(static_cast<std::uint64_t>(value))
@@ -114,11 +133,13 @@ Truth compare(Comparison how, const Operand& left, const Operand& right) {
   if (left.is_null() || right.is_null()) return Truth::kUnknown;
   if (left.is_number() && right.is_number()) return to_truth(holds(how, order(left, right)));
   const bool are_texts = left.is_text() && right.is_text();
-  if (orders(how))
-    return are_texts ? to_truth(holds(how, left.view() <=> right.view())) : Truth::kUnknown;
+  if (orders(how)) {
+    return are_texts ? to_truth(holds(how, order_of_texts(left.view(), right.view())))
+                     : Truth::kUnknown;
+  }
   const bool wants_equal = how == Comparison::kEqual;
   if (are_texts) return to_truth(same_text(left.view(), right.view()) == wants_equal);
-  if (left.kind != Kind::kBool || right.kind != Kind::kBool) return Truth::kFalse;
+  if (left.kind != Kind::kBool || right.kind != Kind::kBool) return Truth::kUnknown;
   return to_truth((left.boolean == right.boolean) == wants_equal);
 }
 

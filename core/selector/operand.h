@@ -83,11 +83,8 @@ struct Operand {
     return kind == Kind::kInt || kind == Kind::kUint || kind == Kind::kDouble;
   }
   std::string_view view() const { return {bytes, size}; }  // of a text
-  // As a condition: `flag` means `flag = TRUE`, so what is no boolean is false.
-  Truth as_condition() const {
-    if (is_null()) return Truth::kUnknown;
-    return to_truth(kind == Kind::kBool && boolean);
-  }
+  // As a condition: `flag` means `flag = TRUE`, so what is no boolean is unknown.
+  Truth as_condition() const { return kind == Kind::kBool ? to_truth(boolean) : Truth::kUnknown; }
 };
 
 enum class Comparison : std::uint8_t {
@@ -104,8 +101,8 @@ inline bool orders(Comparison how) {
   return how != Comparison::kEqual && how != Comparison::kNotEqual;
 }
 
-// Unknown if an operand is null. Two numbers have an order, and so do two strings, by their bytes.
-// The order of any other pair is unknown. Values of different types are neither equal nor unequal.
+// Two numbers, strings or booleans are equal or not, and numbers and strings have an order. Anything
+// else is unknown, so that NOT cannot turn a mistake about a type into a match.
 Truth compare(Comparison how, const Operand& left, const Operand& right);
 Operand calculate(Arithmetic how, const Operand& left, const Operand& right);
 Operand negate(const Operand& operand);

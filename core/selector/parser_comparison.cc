@@ -107,6 +107,7 @@ Step Parser::in(const Expr& left) {
     if (texts.size() == limits::kSelectorInList && is(Kind::kText)) {
       refuse_found(now_, "more than " + std::to_string(limits::kSelectorInList) + " strings in IN");
     }
+    if (is(Kind::kNumber)) refuse_found(now_, "IN takes only strings (for numbers, write a = 1 OR a = 2)");
     texts.push_back(quoted("a string"));
   } while (take(Kind::kComma));
   expect(Kind::kClose, "',' or ')'");

@@ -34,7 +34,7 @@ TEST_CASE("what stands in a wrong place is named with its column") {
   CHECK(fault("a IN ()") == "column 7: expected a string in quotes, found ')'");
   CHECK(fault("a IN ('x',)") == "column 11: expected a string in quotes, found ')'");
   CHECK(fault("a IN ('x' 'y')") == "column 11: expected ',' or ')', found the string 'y'");
-  CHECK(fault("a IN (1)") == "column 7: expected a string in quotes, found the number 1");
+  CHECK(fault("a IN (1)") == "column 7: IN takes only strings (for numbers, write a = 1 OR a = 2), found the number 1");
   CHECK(fault("a IN 'x'") == "column 6: expected '(', found the string 'x'");
   CHECK(fault("a LIKE b") == "column 8: expected a pattern in quotes, found the name 'b'");
   CHECK(fault("a LIKE 1") == "column 8: expected a pattern in quotes, found the number 1");

@@ -164,7 +164,7 @@ Truth compare(const std::string& how, const Value& a, const Value& b) {
     return to_truth(*left == *right ? how.ends_with('=') : (*left < *right) == how.starts_with('<'));
   }
   const bool comparable = a.type() == Value::Type::kText || a.type() == Value::Type::kBool;
-  if (a.type() != b.type() || !comparable) return Truth::kFalse;
+  if (a.type() != b.type() || !comparable) return Truth::kUnknown;
   return to_truth((how == "=" && a == b) || (how == "<>" && !(a == b)));
 }
 
@@ -198,7 +198,7 @@ Value evaluate(const Model& model, const ParamSet& params);
 
 Truth condition(const Model& model, const ParamSet& params) {
   const auto value = evaluate(model, params);
-  if (value.is_nil()) return Truth::kUnknown;
+  if (value.type() != Value::Type::kBool) return Truth::kUnknown;
   return to_truth(value == Value(true));
 }
 
@@ -209,9 +209,8 @@ Truth predicate(const Model& model, const Value& value, const std::function<Valu
   if (model.kind == Kind::kBetween) {
     return both(compare(">=", value, part(1)), compare("<=", value, part(2)));
   }
-  if (value.is_nil()) return Truth::kUnknown;
   const auto* text = value.get_if<std::string>();
-  if (text == nullptr) return Truth::kFalse;
+  if (text == nullptr) return Truth::kUnknown;
   if (model.kind == Kind::kLike) return to_truth(like(*text, model.word));
   bool found = false;
   for (const auto& listed : model.texts) found = found || listed == *text;

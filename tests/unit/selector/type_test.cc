@@ -31,7 +31,7 @@ constexpr std::array<Truth, 6> kGreater{F, T, F, F, T, T};
 constexpr std::array<Truth, 6> kOnlyEqual{T, F, U, U, U, U};
 constexpr std::array<Truth, 6> kOnlyUnequal{F, T, U, U, U, U};
 constexpr std::array<Truth, 6> kUnordered{F, T, F, F, F, F};
-constexpr std::array<Truth, 6> kNone{F, F, U, U, U, U};
+constexpr std::array<Truth, 6> kNone{U, U, U, U, U, U};
 
 }  // namespace
 
@@ -50,7 +50,18 @@ TEST_CASE("numbers and texts have an order; booleans are equal or not") {
   check_order(true, false, kOnlyUnequal);
 }
 
-TEST_CASE("values of different types are neither equal nor unequal, and their order is unknown") {
+TEST_CASE("two texts that are decimal numbers have the order of their values") {
+  check_order("9.50", "50", kLess);
+  check_order("1500.00", "50", kGreater);
+  check_order("-10", "-9", kLess);
+  check_order("100.00", "100", {F, T, F, T, F, T});
+  check_order("90071992547409921", "90071992547409922", kLess);
+  check_order("-90071992547409921", "-90071992547409922", kGreater);
+  check_order("10 kg", "9 kg", kLess);
+  check_order("1.10.0", "1.9.0", kLess);
+}
+
+TEST_CASE("a comparison of different types is unknown") {
   const std::vector<Value> of_types{
       3, "3", true, Blob{"3"}, Value::Array{3}, ParamSet{{"a", 3}}, Ext{5, "3"}};
   for (const auto& a : of_types) {
@@ -58,10 +69,10 @@ TEST_CASE("values of different types are neither equal nor unequal, and their or
       if (a.type() != b.type()) check_order(a, b, kNone);
     }
   }
-  CHECK(answer("'3' = 3") == F);
-  CHECK(answer("'3' <> 3") == F);
-  CHECK(answer("TRUE <> 'TRUE'") == F);
-  CHECK(answer("NOT n = '3'", {{"n", 3}}) == T);
+  CHECK(answer("'3' = 3") == U);
+  CHECK(answer("'3' <> 3") == U);
+  CHECK(answer("TRUE <> 'TRUE'") == U);
+  CHECK(answer("NOT n = '3'", {{"n", 3}}) == U);
 }
 
 TEST_CASE("bytes, arrays, maps and extensions are comparable with nothing, not even themselves") {
@@ -70,27 +81,27 @@ TEST_CASE("bytes, arrays, maps and extensions are comparable with nothing, not e
     check_order(value, value, kNone);
     const ParamSet params{{"a", value}};
     CHECK(answer("a IS NULL", params) == F);
-    CHECK(answer("a IN ('3')", params) == F);
-    CHECK(answer("a LIKE '%'", params) == F);
-    CHECK(answer("a", params) == F);
+    CHECK(answer("a IN ('3')", params) == U);
+    CHECK(answer("a LIKE '%'", params) == U);
+    CHECK(answer("a", params) == U);
     CHECK(answer("a + 1 = 4", params) == U);
   }
 }
 
-TEST_CASE("what is no text is in no list and like no pattern, what is no number in no range") {
+TEST_CASE("a list, a pattern or a range of another type is unknown, also after NOT") {
   const ParamSet params{{"n", 3}, {"s", "3"}, {"b", true}};
-  CHECK(answer("n IN ('3')", params) == F);
-  CHECK(answer("n NOT IN ('3')", params) == T);
-  CHECK(answer("b LIKE '%'", params) == F);
-  CHECK(answer("b NOT LIKE '%'", params) == T);
+  CHECK(answer("n IN ('3')", params) == U);
+  CHECK(answer("n NOT IN ('3')", params) == U);
+  CHECK(answer("b LIKE '%'", params) == U);
+  CHECK(answer("b NOT LIKE '%'", params) == U);
   CHECK(answer("s BETWEEN 1 AND 5", params) == U);
   CHECK(answer("s NOT BETWEEN 1 AND 5", params) == U);
 }
 
-TEST_CASE("a parameter as a condition is true only if it is the boolean") {
-  CHECK(answer("a", {{"a", 1}}) == F);
-  CHECK(answer("a", {{"a", "TRUE"}}) == F);
-  CHECK(answer("NOT a", {{"a", 1}}) == T);
+TEST_CASE("a parameter as a condition is unknown unless it is a boolean") {
+  CHECK(answer("a", {{"a", 1}}) == U);
+  CHECK(answer("a", {{"a", "TRUE"}}) == U);
+  CHECK(answer("NOT a", {{"a", 1}}) == U);
 }
 
 TEST_CASE("arithmetic on what is no number is unknown") {
