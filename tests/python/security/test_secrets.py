@@ -317,7 +317,8 @@ def test_another_user_never_gets_what_allow_exec_grants(tmp_path, data, env):
     file, log = tmp_path / "url", tmp_path / "elsewhere.log"
     private_file(file).write_text(f"http://{closed}/{SECRET}")
     own = "exec", "command=true", "name=own"
-    with Daemon(*data, "--allow-exec", "--sendmail", "/bin/true", env=env) as node:
+    flags = "--allow-exec", "--sendmail", "/bin/true", f"--allow-user={OTHER_USER}"
+    with Daemon(*data, *flags, env=env) as node:
         register(node, "t", *own)
         assert register_as_other_user(node, "log", "file=plain", "name=other").returncode == 0
         before = kept(node)
