@@ -58,6 +58,7 @@ class Relay(ExitStack):
             pairs = {"database": url, **options}.items()
             keys = [f"{key.replace('_', '-')} = {json.dumps(value)}" for key, value in pairs]
             file.write_text("\n".join(["[[relay]]", *keys]))
+            file.chmod(0o600)  # The URL may hold a password.
         arguments += ["--config", str(file)] if options else ["--database", url]
         self.daemon = stack.enter_context(Daemon(*arguments))
         stack.callback(self.daemon.close)

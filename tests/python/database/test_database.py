@@ -347,6 +347,7 @@ def refusal(*arguments: str) -> str:
 def test_a_daemon_relays(db: Database, tmp_path: Path) -> None:
     config = tmp_path / "node.toml"
     config.write_text(f'[[relay]]\ndatabase = "{db.url}"\ntable = "more"\nkeep-sent = 3600\n')
+    config.chmod(0o600)  # The URL may hold a password.
     arguments = "--data", str(tmp_path / "data"), "--config", str(config), "--database", db.url
     with Daemon(*arguments) as daemon, headrace.Node(join=[daemon.endpoint]) as node:
         assert postgres.PASSWORD not in daemon.stderr.line_with("the tables were not there")

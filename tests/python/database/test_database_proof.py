@@ -53,6 +53,7 @@ class Relays:
         self.doom = f"{folder}/doom-"
         config = folder / "node.toml"
         config.write_text(f'[[relay]]\ndatabase = "{db.url}"\nbatch = {BATCH}\nlease = {LEASE}')
+        config.chmod(0o600)  # The URL may hold a password.
         daemon = [PROGRAM, "node", "--data", folder / "a", "--join", seed, "--listen", ANY_PORT]
         self.commands = [[*daemon, "--config", config], in_python(folder / "b")]
         if not stores:
