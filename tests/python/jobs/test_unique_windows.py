@@ -41,6 +41,20 @@ def test_only_a_success_keeps_the_key_unless_any_end_is_asked_for(tmp_path):
             node.jobs.add("sweep", unique="u", unique_after="any")
 
 
+def test_removing_a_succeeded_job_does_not_repeat_its_work(tmp_path):
+    with headrace.Node(data=tmp_path) as node:
+        node.consume("sweep", lambda _: 7)
+        first = add(node)
+        first.result(DEADLINE)
+        node.jobs.remove(state="succeeded")
+        assert add(node).id == first.id
+    with headrace.Node(data=tmp_path) as node:
+        duplicate = add(node)
+        assert (duplicate.id, duplicate.existed) == (first.id, True)
+        with pytest.raises(headrace.NotFound):
+            duplicate.result(DEADLINE)
+
+
 def end_windows(node):
     """Returns once the windows of 50 ms that have begun so far are over."""
     clock = node.jobs.add("clock", expires=0.06, delay=0.05)

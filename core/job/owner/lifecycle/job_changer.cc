@@ -204,7 +204,9 @@ Result<void> JobChanger::stop_run(Turn& turn, ActiveJob& active, JobState state,
 }
 
 void JobChanger::erase(Turn& turn, const JobPtr& job) {
-  if (!job->extras->unique.empty()) storage_.unique_keys().release(*job);
+  // The work of a succeeded job stays done, so its key lasts for the rest of its window.
+  if (!job->extras->unique.empty() && job->state != JobState::kSucceeded)
+    storage_.unique_keys().release(*job);
   storage_.workflows().on_removed(job->number);
   job->stored() ? storage_.journal().remove(turn, *job) : storage_.memory_jobs().remove(*job);
   fetcher_.on_changed(job);
