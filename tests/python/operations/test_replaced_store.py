@@ -153,11 +153,19 @@ def test_a_forgotten_store_that_returns_alone_is_reported_and_the_advice_merges_
             assert not troubles(status(old))
 
 
+def remove_tick(worker, store):
+    """The store refuses until it knows that the worker has stopped."""
+    worker.stop()
+    command = "schedule", "remove", "shop.tick", "--node", store.endpoint
+    wait_for(lambda: run(*command, code=None).returncode == 0, DEADLINE, interval=0.3)
+
+
 def test_a_worker_that_declares_its_app_again_leaves_a_removed_schedule_alone(site):
     (site.folder / "shop.py").write_text(APP)
     with Daemon("--name", "anvil", "--data", site.folder / "anvil") as anvil:
-        worker = site.start("--node", anvil.endpoint, leaf=("--leaf",), app="shop:app")
-        run("schedule", "remove", "shop.tick", "--node", anvil.endpoint)
+        start = partial(site.start, "--node", anvil.endpoint, leaf=("--leaf",), app="shop:app")
+        remove_tick(start(), anvil)
+        worker = start()
         options = ("--name", "birch", "--data", site.folder / "birch", "--join", anvil.endpoint)
         with Daemon(*options) as birch, headrace.connect(birch.endpoint) as client:
             birch.wait_for_log("met the leaf")
@@ -169,17 +177,17 @@ def test_a_worker_that_declares_its_app_again_leaves_a_removed_schedule_alone(si
             assert not client.schedules.list()
 
 
-def test_a_suspended_schedule_outlasts_a_workers_start_and_a_removed_one_returns(site):
+def test_a_removal_and_a_suspension_outlast_a_workers_start(site):
     (site.folder / "shop.py").write_text(APP)
     with (
         Daemon("--data", site.folder / "anvil") as anvil,
         headrace.connect(anvil.endpoint) as client,
     ):
         start = partial(site.start, "--node", anvil.endpoint, "--processes=1", app="shop:app")
-        start()
-        run("schedule", "remove", "shop.tick", "--node", anvil.endpoint)
-        start().wait_for_log("a starting worker restores the schedules of its tasks")
-        assert "shop.tick" in client.schedules
+        remove_tick(start(), anvil)
+        start().wait_for_log("the schedule stays removed")
+        assert "shop.tick" not in client.schedules
+        run("schedule", "resume", "shop.tick", "--node", anvil.endpoint)
         run("schedule", "suspend", "shop.tick", "--node", anvil.endpoint)
         start()
         assert [info.state for info in client.schedules.list()] == ["suspended"]
