@@ -84,7 +84,7 @@ Result<bool> take(const fs::path& database, Moment& moment) {
   const auto end = read_log(*manifest, [](BytesView) {});
   manifest->resize(end.whole);
   const auto listed = read_manifest(*manifest);
-  if (!listed) return false;
+  if (!listed || emptied_log(database, listed->log)) return false;
   moment.manifest_name = *name;
   moment.sizes.clear();
   auto names = logs_from(database, listed->log);

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "core/base/program_signals.h"
+#include "core/store/files.h"
 
 namespace headrace {
 
@@ -111,7 +112,8 @@ class BufferedTable final : public leveldb::WritableFile {
 
 class LogFile final : public leveldb::WritableFile {
  public:
-  LogFile(LogEnv& env, leveldb::WritableFile* below) : env_(env), below_(below) {
+  LogFile(LogEnv& env, std::string name, leveldb::WritableFile* below)
+      : env_(env), name_(std::move(name)), below_(below) {
     env_.newest_ = this;
   }
   ~LogFile() override {
@@ -128,6 +130,7 @@ class LogFile final : public leveldb::WritableFile {
   leveldb::Status Sync() override {
     if (env_.failed_) return leveldb::Status::OK();
     const auto status = below_->Sync();
+    if (status.ok() && !synced_ && !std::exchange(is_noted_, true)) note_synced_log(name_);
     synced_ = status.ok();
     if (!synced_) {
       env_.failure_ = status;
@@ -142,8 +145,9 @@ class LogFile final : public leveldb::WritableFile {
 
  private:
   LogEnv& env_;
+  const std::string name_;
   const std::unique_ptr<leveldb::WritableFile> below_;
-  bool synced_ = true;
+  bool synced_ = true, is_noted_ = false;
 };
 
 leveldb::Status LogEnv::NewWritableFile(const std::string& name, leveldb::WritableFile** file) {
@@ -156,7 +160,7 @@ leveldb::Status LogEnv::NewWritableFile(const std::string& name, leveldb::Writab
   if (auto status = target()->NewWritableFile(name, &below); !status.ok()) return status;
   if (name.compare(name.rfind('/') + 1, 9, "MANIFEST-") == 0) below = new ManifestFile(below);
   if (name.ends_with(".ldb")) below = new BufferedTable(below, newest_ != nullptr);
-  *file = log ? new LogFile(*this, below) : below;
+  *file = log ? new LogFile(*this, name, below) : below;
   return leveldb::Status::OK();
 }
 

@@ -142,6 +142,10 @@ std::vector<std::string> misfits_of(const Files& files, const Manifest& manifest
   if (manifest.log != 0 && !files.logs.contains(manifest.log)) {
     found.push_back("log " + std::to_string(manifest.log) + " is missing in db");
   }
+  if (!files.logs.empty()) {
+    if (const auto log = emptied_log(files.logs.begin()->second.path.parent_path(), manifest.log))
+      found.push_back(shown(*log) + " had data, but another program has emptied or replaced it");
+  }
   std::unique_ptr<Rows> rows;
   for (const auto& [number, file] : files.tables) {
     if (manifest.tables.contains(number)) continue;

@@ -27,6 +27,22 @@ DatabaseFiles list_files(const std::filesystem::path& database) {
   return files;
 }
 
+void note_synced_log(const std::filesystem::path& log) {
+  std::ofstream(log.parent_path() / "SYNCED") << log.filename().string() << '\n';
+}
+
+std::optional<std::filesystem::path> emptied_log(const std::filesystem::path& database,
+                                                 std::uint64_t first) {
+  const auto note = read_file(database / "SYNCED").value_or(Bytes{});
+  std::uint64_t number = 0;
+  const auto* end = std::from_chars(note.data(), note.data() + note.size(), number).ptr;
+  if (BytesView(end, note.data() + note.size()) != ".log\n" || number < first) return {};
+  const auto log = database / note.substr(0, note.size() - 1);
+  std::error_code missing;
+  if (std::filesystem::file_size(log, missing) != 0) return {};
+  return log;
+}
+
 std::optional<Bytes> read_file(const std::filesystem::path& file) {
   std::ifstream in(file, std::ios::binary | std::ios::ate);
   if (!in) return {};

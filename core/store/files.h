@@ -18,6 +18,12 @@ struct DatabaseFiles {
 };
 DatabaseFiles list_files(const std::filesystem::path& database);  // Also works on an open one.
 
+// Notes in the file SYNCED that this log has a synced record. A lost note does no harm.
+void note_synced_log(const std::filesystem::path& log);
+// The noted log, if it is empty now and its number is at least `first`. No crash can cause that.
+std::optional<std::filesystem::path> emptied_log(const std::filesystem::path& database,
+                                                 std::uint64_t first);
+
 std::optional<Bytes> read_file(const std::filesystem::path& file);  // Empty if it is unreadable.
 
 // Makes the bytes of a file, or the names in a directory, survive a power loss.

@@ -78,6 +78,11 @@ LevelDbStore::~LevelDbStore() {
   HEADRACE_CHECK(snapshots_ == 0);
   compactions_->go_on();
   if (reclaimer_ && alive() && !files_->has_all_files()) static_cast<void>(save_files());
+  // A store that has refused to open stays as it is. After a failure, the log still has the rows.
+  if (options_.empty_log_at_close && writes_ > 0 && alive()) {
+    const auto space = space_.look();
+    if (space && space->free >= 2 * options_.write_buffer) static_cast<void>(reclaimer_->flush());
+  }
   reclaimer_.reset();
   db_.reset();
   files_->on_closed();

@@ -9,6 +9,7 @@
 //   files that do not belong together: see file_check.h.
 // - A file that another program deletes while the store is open is written back if possible, and
 //   otherwise the store fails: see file_watch.h.
+// - Closing moves the rows of the log into a table, because programs rotate and empty `*.log` files.
 // - Memory: two write buffers, the block cache, and about 20 KB for each open table.
 // Owner, threads, blocking and failure as in store.h; snapshots that outlive the Store are a fault
 // of ours.
@@ -54,6 +55,7 @@ struct LevelDbOptions {
   std::chrono::milliseconds reclaim_pause{1000};  // between two looks for erased rows, at least
   std::uint64_t reserve = 64 << 20;  // free space below which new work is refused
   std::uint64_t ballast = 24 << 20;  // at least three write buffers
+  bool empty_log_at_close = true;    // Tests turn it off to get the files that a crash leaves.
   SpaceProbe space = disk_space;
   leveldb::Env* env = nullptr;  // for tests; must outlive the store. nullptr: a PreadEnv of its own
   // Hears what open() has mended, and on any thread how full the disk is.

@@ -42,6 +42,7 @@ inline LevelDbOptions roomy() {
   LevelDbOptions options;
   options.space = [](const fs::path&) { return DiskSpace{1ULL << 40, 1ULL << 39}; };
   options.ballast = 0;
+  options.empty_log_at_close = false;
   return options;
 }
 

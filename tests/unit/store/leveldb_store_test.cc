@@ -146,6 +146,21 @@ TEST_CASE("a log cut short anywhere in its last batch opens without that batch")
   }
 }
 
+TEST_CASE("an emptied log loses nothing after a close, and is refused after a crash") {
+  const test::TempDir directory;
+  auto options = test::roomy();
+  const bool closes = options.empty_log_at_close = GENERATE(true, false);
+  REQUIRE(put(*test::open_store(directory.path(), options), "a", "1"));
+  for (const auto& file : fs::directory_iterator(directory.path() / "db")) {
+    if (file.path().extension() == ".log") fs::resize_file(file.path(), 0);
+  }
+  if (closes) {
+    CHECK(rows(*test::open_store(directory.path())) == Rows{{"a", "1"}});
+  } else {
+    check_refused_and_kept(directory.path(), "emptied");
+  }
+}
+
 TEST_CASE("a flipped bit inside the log is an error, and nothing is deleted") {
   const test::TempDir directory;
   fill(directory.path(), many_rows());
