@@ -293,6 +293,8 @@ void JobService::on_done(const NodeId& from, wire::Reader& in) {
   if (done.outputs > done.result.size() || done.result.size() - done.outputs > limits::kResultBytes)
     in.fail();
   if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return;
+  if (!parts_.owner->fit_on_disk(turn_, from, done)) return;
+  if (done.result.empty()) result.reset();
   for_results_.take(done.result.size());
   for_results_.hand_on(done.result.size());
   if (done.outputs > 0 && static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk)

@@ -219,6 +219,7 @@ void StoreEngine::remember_peers() {
 void StoreEngine::set_room(bool room, std::uint64_t spare_bytes) {
   parts_.owner->admission().set_spare_bytes(spare_bytes);
   parts_.owner->segments().set_spare_bytes(spare_bytes);
+  parts_.owner->outcome_room().set_disk(room, spare_bytes);
   if (std::exchange(parts_.room, room) == room || parts_.retired) return;
   const Error full{Code::kFull, "the disk of node " + node_.config.name +
                                     " is full: free some space and add again; no unfinished job "

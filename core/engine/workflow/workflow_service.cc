@@ -117,6 +117,14 @@ void WorkflowService::serve(Ticket ticket, call::PutOutcomes& call) {
                         ? check_outcomes(rows)
                         : fail(Code::kProtocol, "the list of outcomes is malformed");
   if (!good) return router_.close_call(ticket, fail(good.error()));
+  job::OutcomeRoom::Size size;
+  for (const KeyOutcomes& one : rows.by_key) {
+    for (const PartOutcome& outcome : one.outcomes)
+      size.lasting += outcome.body.size() > job::kResultInStanding ? outcome.body.size() : 0;
+  }
+  if (auto& room = parts_.owner->outcome_room(); !room.is_ample() && !room.take(turn_.mono, size))
+    return router_.close_call(ticket,
+                              fail(Code::kFull, "the node's disk has no room for the results"));
   for (const KeyOutcomes& outcomes : rows.by_key) table().receive(outcomes);
   // A repeat needs the sync too, because the first copy may not be on disk yet.
   meta::touch(turn_.batch(Level::kDisk));

@@ -192,6 +192,16 @@ void OwnerExchange::check_data_lane(Turn& turn, Completion& completion) {
   completion.ignored = spoke && !is_only_slow ? completion.ignored + 1 : 0;
   if (completion.ignored < kRepeatsUntilBlocked || std::exchange(owner.data_blocked, true)) return;
   const Contact contact = find_contact_ ? find_contact_(at->first) : Contact{at->first.hex()};
+  const bool has_arrived =
+      !completion.is_due ||
+      !receipts_.is_in_transit(turn.mono, at->first, wire::Lane::kData, completion.sent);
+  if (has_arrived) {
+    return turn.note(LogCode::warning("job.result_undelivered"),
+                     "node " + contact.name + " has not stored the result of job " +
+                         completion.job->id.hex() +
+                         " yet, so this worker keeps it; check whether that node's disk is full or "
+                         "overloaded");
+  }
   turn.note(LogCode::warning("job.result_undelivered"),
             "node " + contact.name + " answers, but has not acknowledged the result of job " +
                 completion.job->id.hex() + ", which was sent to its data port at " +

@@ -12,6 +12,30 @@ constexpr std::chrono::seconds kMetWithin{5};
 
 Millis time_to_return(bool is_leaf) { return is_leaf ? timers::kLeavesReturnWithin : kMetWithin; }
 
+// About as much as finishing a job writes anyway.
+constexpr std::size_t kSmallOutcome = 256;
+
+OutcomeRoom::Size size_of_outcome(const Job& job, const wire::JobDone& done) {
+  OutcomeRoom::Size size{.lasting = 2 * done.outputs};  // Rows are larger than the encoded jobs.
+  const std::uint64_t bytes = done.result.size() - done.outputs + done.error.size() +
+                              done.traceback.size() + done.notes.size();
+  if (!job.stored() || bytes <= kSmallOutcome) return size;
+  const bool succeeds = static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk;
+  if (succeeds && (job.link->key.is_zero() || bytes <= job.payload_bytes)) {
+    size.passing = bytes;
+  } else {
+    size.lasting += 2 * bytes;  // The parent's outcome or the list of errors has a copy.
+  }
+  return size;
+}
+
+// A handler that has succeeded before its deadline still counts.
+bool discards_outcome(const Job& job, const wire::JobDone& done) {
+  const ExtendedState& state = *job.extended;
+  return state.ends_as &&
+         (!done.in_time || state.stop_cause != FactKind::kDeadline || state.was_told_to_end);
+}
+
 }  // namespace
 
 JobOwner::JobOwner(Random& random, OwnerConfig config, Finished finished)
@@ -128,6 +152,37 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
 void JobOwner::hold_workflows(Turn& turn, bool held) {
   workflows().facts().conditions.unchecked_below = held ? next_number() : 0;
   if (!held) waiting_.timers().release_all(turn);
+}
+
+bool JobOwner::fit_on_disk(Turn& turn, const NodeId& from, wire::JobDone& done) {
+  OutcomeRoom& room = outcome_room();
+  if (room.is_ample()) return true;
+  const ActiveJob* active = active_.find_current({done.job_number, done.token});
+  if (active == nullptr || active->job->dispatch->consumer != from ||
+      result_stager_.has_result_of(done.token))
+    return true;
+  const Job& job = *active->job;
+  if (discards_outcome(job, done)) {
+    done.result = {};
+    done.outputs = 0;
+    return true;
+  }
+  const std::string& topic = queues_.lane(job.lane).topic;
+  const bool succeeds = static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk;
+  auto size = size_of_outcome(job, done);
+  if (succeeds) room.expect(topic, size.lasting);
+  if (room.take(turn.mono, size)) return true;
+  if (!succeeds) {
+    // Waiting failures would occupy the workers of the jobs that succeed and so make room.
+    std::size_t kept = std::min(done.error.size(), kSmallOutcome * 3 / 4);
+    while (kept > 0 && kept < done.error.size() && (done.error[kept] & 0xC0) == 0x80) --kept;
+    done.error = done.error.substr(0, kept);
+    done.traceback = "(omitted, because the owner's disk was full)";
+    size = size_of_outcome(job, done);
+    if (room.take(turn.mono, size)) return true;
+  }
+  if (size.lasting > 0) room.log_wait(turn, topic, size.lasting);
+  return false;
 }
 
 void JobOwner::write(Turn& turn, const WriteBatch& rows) {

@@ -75,6 +75,10 @@ class JobOwner final {
   void hold_dispatches(bool held) { queues_.hold(held); }
   // See FactTable::Conditions::unchecked_below.
   void hold_workflows(Turn& turn, bool held);
+  OutcomeRoom& outcome_room() { return sender_.outcome_room(); }
+  // Returns false if the consumer must repeat the completion, because the disk has no room for it.
+  // May drop what the job does not need from `done`: a stopped job's result, or a long error.
+  bool fit_on_disk(Turn& turn, const NodeId& from, wire::JobDone& done);
   SegmentIndex& segments() { return storage_.journal().segments(); }
   TagIndex& tag_index() { return segments().tags(); }
   std::uint64_t next_number() const { return storage_.next_number(); }

@@ -101,6 +101,11 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
 }  // namespace
 
 void JobSender::assign_all(Turn& turn) {
+  if (outcome_room_.take_release()) waiting_.timers().release_all(turn);
+  if (outcome_room_.has_stalled_topics()) {
+    outcome_room_.on_resumed();
+    dispatcher_.resume();
+  }
   dispatcher_.serve([&](ReadySet& ready_set, Lane& lane, Window& window) {
     return assign(turn, ready_set, lane, window);
   });
@@ -123,6 +128,11 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
     return &best;
   }
   if (!rerouted_.empty() && is_blocked(turn, lane, best)) return nullptr;
+  using Start = OutcomeRoom::Start;
+  const Start start = outcome_room_.is_ample()
+                          ? Start::kNow
+                          : outcome_room_.may_start(lane.topic, lane.lane_set.running);
+  if (start == Start::kAfterOthers) return nullptr;
   auto cached = waiting_.cache().take(ready_set, number);
   if (!cached) return nullptr;
   JobPtr& job = *cached;
@@ -143,6 +153,11 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
     return &best;
   }
   if (job->extras && finisher_.drop_if_key_lost(turn, job)) return &best;
+  if (start == Start::kWhenFreed) {
+    outcome_room_.log_wait(turn, lane.topic);
+    waiting_.timers().hold_back(turn, number, lane);
+    return &best;
+  }
   Window* window = choose_window(turn, lane, *job, best);
   if (window == nullptr) {
     rerouted_.add(*job, lane);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "core/job/owner/lifecycle/job_requeuer.h"
+#include "core/job/owner/tables/outcome_room.h"
 
 namespace headrace::job {
 
@@ -40,6 +41,7 @@ class JobSender final {
   void on_ordered_add() { added_in_order_ = true; }
 
   std::uint64_t dispatched() const { return dispatched_; }
+  OutcomeRoom& outcome_room() { return outcome_room_; }
 
  private:
   bool is_blocked(const Now& now, const Lane& lane, Window& best);
@@ -63,6 +65,7 @@ class JobSender final {
   JobRequeuer& requeuer_;
   ReroutedJobs& rerouted_ = waiting_.rerouted();
   const bool early_dispatch_;
+  OutcomeRoom outcome_room_;
   std::vector<std::uint64_t> single_adds_;  // Of this turn.
   bool added_in_order_ = false;             // In this turn.
   std::uint64_t synced_below_ = 0;          // The ordered jobs below this number are on disk.
