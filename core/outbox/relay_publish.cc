@@ -73,10 +73,9 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, So
       if (known == RecentIds::Known::kSameEvent) continue;
     }
     if (!conditions_.room && !of_job) {
-      return fail(
-          Code::kFull,
-          "the disk of node " + config_.name +
-              " is full: free some space and publish again; no stored event is lost");
+      return fail(Code::kFull,
+                  "the disk of node " + config_.name +
+                      " is full: free some space and publish again; no stored event is lost");
     }
     event.node = config_.self;
     event.time = now.wall;

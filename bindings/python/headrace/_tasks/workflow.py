@@ -178,7 +178,7 @@ class Workflow(Generic[R_co]):
         check_db_or_now(db, now)
         old = self._spec
         changes: dict[str, Any] = dict(options)
-        start = {}  # The options that hold back the parts too.
+        start: dict[str, Any] = {}  # The options that hold back the parts too.
         if old.parts:
             start = {name: changes.pop(name) for name in ("delay", "not_before") if name in changes}
             merge_job_options({}, start)  # Raises Invalid where the mistake is made.

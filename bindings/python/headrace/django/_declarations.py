@@ -92,7 +92,7 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
         own = only_job_options(checked) if _is_copy(task) else {}
         # A function has one topic, and therefore one schedule.
         if shared := {name: value for name, value in checked.items() if name not in own}:
-            function = getattr(task, "func", task)
+            function: Any = getattr(task, "func", task)
             if may_have_templates(shared):  # Raises Invalid here, and not at the first enqueue.
                 find_templates(function, shared, skip=int(getattr(task, "takes_context", False)))
             setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **shared})
