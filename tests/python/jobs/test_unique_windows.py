@@ -70,7 +70,7 @@ def test_an_unfinished_job_holds_its_key_after_the_window_also_after_a_restart(t
     with headrace.Node(data=tmp_path) as node:
         assert add(node).id == first.id
         node.consume("sweep", lambda _: 7)
-        first.result(DEADLINE)
+        node.jobs.handle(first.id).result(DEADLINE)
     with headrace.Node(data=tmp_path) as node:
         assert not add(node).existed
 
