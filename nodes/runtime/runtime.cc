@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <utility>
 
 #include "core/base/name.h"
@@ -54,6 +55,16 @@ std::vector<std::uint16_t> ports_to_try(const Setup& setup) {
   return {7445, 7442, 7439, 7436, 7433, 7426, 7423, setup.listen.port};
 }
 
+// A node that would discover the installation at the default address joins $HEADRACE_NODE instead,
+// so that the nodes and the clients of a program use the same installation.
+void join_node_in_environment(NodeOptions& options, const InternalOptions& internal) {
+  const char* named = std::getenv("HEADRACE_NODE");
+  if (named == nullptr || *named == '\0' || internal.is_service || internal.set) return;
+  if (!options.join.empty() || (!options.owner.empty() && !is_node_name(options.owner))) return;
+  if (const auto plain = make_setup(options, {}); plain && plain->keeps_installations_apart)
+    options.join = {named};
+}
+
 }  // namespace
 
 Runtime::Runtime(Setup setup)
@@ -67,6 +78,7 @@ Runtime::Runtime(Setup setup)
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {
   transport::fill_standard_streams();
   confine_to_test(options);
+  join_node_in_environment(options, internal);
   const auto seed = internal.set || internal.supervisor ? FollowedSeed{} : follow_secure_seed(options);
   internal.is_beside_daemon |= seed.is_beside_daemon;
   const bool is_relative = options.data.is_relative();
@@ -220,7 +232,8 @@ Result<void> Runtime::open_sockets() {
       transport_.emplace(std::move(*transport));
       break;
     }
-    if (port == setup_.listen.port || transport.error().code != Code::kInUse) return fail(transport.error());
+    if (port == setup_.listen.port || transport.error().code != Code::kInUse)
+      return fail(with_store_at_address(transport.error(), setup_));
   }
   const auto& security = setup_.protection.security;
   if (security.admitted_users.size() > 1 && !trust::listens_securely(security.mode))

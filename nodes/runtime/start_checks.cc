@@ -1,9 +1,12 @@
 #include "nodes/runtime/start_checks.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <climits>
+#include <fstream>
 #include <vector>
 
 #include "core/base/reason.h"
@@ -11,24 +14,48 @@
 #include "core/base/utf8.h"
 #include "core/call/fields.h"
 #include "core/store/backup_mark.h"
+#include "core/store/directory.h"
 #include "nodes/storage/data_directory.h"
 #include "nodes/storage/stopped_store.h"
 #include "nodes/trust/private_file.h"
+#include "transport/address.h"
+#include "transport/listening/local_users.h"
 
 namespace headrace::runtime {
 namespace {
 
 namespace fs = std::filesystem;
 
+// Machines and network namespaces can share a home directory, but each has its own ports.
+struct PortSpace {
+  std::string machine{}, boot{}, network{};
+
+  static PortSpace here() {
+    std::array<char, HOST_NAME_MAX + 1> name{};
+    ::gethostname(name.data(), name.size() - 1);
+    std::error_code unknown;
+    PortSpace space{name.data(), "", fs::read_symlink("/proc/self/ns/net", unknown).native()};
+    std::ifstream("/proc/sys/kernel/random/boot_id") >> space.boot;
+    return space;
+  }
+  // The number of a namespace means nothing after a reboot.
+  bool is_same_as(const PortSpace& other) const {
+    return machine == other.machine && (boot != other.boot || network == other.network);
+  }
+  bool operator==(const PortSpace&) const = default;
+};
+
 // Where a store has last started.
 struct StartRecord {
   std::string cluster{}, name{}, host{};
   std::uint64_t port = 0;
   std::string data{};
+  PortSpace space{};
 
   void fields(auto& f) {
     f.bin(cluster, PATH_MAX).bin(name, PATH_MAX).bin(host, PATH_MAX).number(port);
     f.bin(data, PATH_MAX);
+    f.bin(space.machine, PATH_MAX).bin(space.boot, PATH_MAX).bin(space.network, PATH_MAX);
   }
   bool operator==(const StartRecord&) const = default;
 };
@@ -57,6 +84,54 @@ std::vector<fs::path> start_record_files() {
 bool has_address_of(const transport::Endpoint& listen, const StartRecord& record) {
   return listen.port == record.port && (listen.host == record.host || listen.is_wildcard() ||
                                         transport::Endpoint{record.host}.is_wildcard());
+}
+
+bool has_run_at(const transport::Endpoint& listen, const StartRecord& record) {
+  return has_address_of(listen, record) && record.space.is_same_as(PortSpace::here());
+}
+
+// Zero if the directory has no readable identity.
+NodeId id_of_store(const fs::path& data) {
+  if (!is_visible(data / "identity.key")) return {};
+  const auto identity = keep_identity(data);
+  return identity ? identity->id : NodeId{};
+}
+
+StartRecord record_of(const NodeId& store) {
+  return read_start_record(folder_of_records() / store.hex());
+}
+
+// Programs that name no node use whichever store has the default port, so an idle store counts too.
+Result<void> check_takes_no_default_port(const Setup& setup) {
+  const transport::Endpoint& listen = setup.listen;
+  if (listen.port != transport::kDefaultPort) return {};
+  // The bind reports a port that is in use.
+  if (transport::listener_at({listen.is_wildcard() ? "127.0.0.1" : listen.host, listen.port}))
+    return {};
+  const fs::path& data = setup.options.data;
+  const NodeId own = id_of_store(data);
+  for (const fs::path& file : start_record_files()) {
+    const StartRecord old = read_start_record(file);
+    if (!has_run_at(listen, old) || !is_visible(fs::path(old.data) / "db")) continue;
+    const NodeId other = id_of_store(old.data);
+    const bool is_replaced = !other.is_zero() && other.hex() != file.filename().native();
+    if (is_replaced || old.data == data.native() || (other == own && !own.is_zero())) continue;
+    if (read_store_history(data).met_stores.contains(other)) continue;
+    const StoreHistory history = read_store_history(old.data);
+    if (history.has_retired || history.met_stores.contains(own)) continue;
+    const StartRecord last = record_of(own);
+    return fail(needs_force(
+        "cannot start the store in " + printable(data.native()) + " at " + listen.text() +
+        ", because that is the address of the stopped store " + printable(old.name) + " in " +
+        printable(old.data) + ", whose clients and workers would use the wrong store; start " +
+        "with that data directory, or choose another address with --listen" +
+        (last.data.empty()
+             ? ""
+             : " (this store last ran at " +
+                   transport::Endpoint{last.host, static_cast<std::uint16_t>(last.port)}.text() +
+                   ")")));
+  }
+  return {};
 }
 
 // A start without a name keeps the store's last name, so it can be meant for any store. That is
@@ -111,19 +186,48 @@ Result<void> check_data_directory(const Setup& setup, bool is_relative) {
   if (!setup.options.moved) {
     if (auto good = check_is_no_backup(setup.options.data); !good) return good;
   }
-  return check_replaces_no_store(setup, is_relative);
+  if (auto good = check_replaces_no_store(setup, is_relative); !good) return good;
+  return check_takes_no_default_port(setup);
+}
+
+bool last_ran_at_other_port(const fs::path& data) {
+  const StartRecord last = record_of(id_of_store(data));
+  return !last.data.empty() && last.port != transport::kDefaultPort;
+}
+
+Error with_store_at_address(Error error, const Setup& setup) {
+  if (error.code != Code::kInUse) return error;
+  for (const fs::path& file : start_record_files()) {
+    const StartRecord record = read_start_record(file);
+    if (!has_run_at(setup.listen, record) || record.data == setup.options.data.native() ||
+        !is_visible(fs::path(record.data) / "db"))
+      continue;
+    if (const auto hold = DirectoryHold::share(record.data);
+        hold || hold.error().code != Code::kInUse)
+      continue;
+    error.message +=
+        "; the store " + printable(record.name) + " in " + printable(record.data) + " runs there";
+    break;
+  }
+  return error;
 }
 
 void record_data_directory(const Setup& setup, std::uint16_t port) {
   if (setup.internal.set || setup.options.listen.empty()) return;
-  const StartRecord record{setup.options.cluster, setup.options.name, setup.listen.host, port,
-                           setup.options.data.native()};
+  const StartRecord record{setup.options.cluster,       setup.options.name, setup.listen.host, port,
+                           setup.options.data.native(), PortSpace::here()};
   const fs::path own = folder_of_records() / setup.identity.id.hex();
-  if (read_start_record(own) == record) return;
+  const StartRecord last = read_start_record(own);
+  // A daemon that has found its default port taken keeps its right to that port.
+  const bool is_displaced =
+      setup.listen.port == 0 && last.port == transport::kDefaultPort && last.data == record.data;
+  if (last == record || is_displaced) return;
   for (const fs::path& file : start_record_files()) {
-    const fs::path data = read_start_record(file).data;
+    const StartRecord old = read_start_record(file);
+    const fs::path data = old.data;
+    const bool is_succeeded = port == transport::kDefaultPort && has_run_at(setup.listen, old);
     std::error_code ignored;
-    if (data.empty() || data == setup.options.data || !is_visible(data / "db"))
+    if (data.empty() || data == setup.options.data || is_succeeded || !is_visible(data / "db"))
       fs::remove(file, ignored);
   }
   if (make_private_folder(own.parent_path()))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/context/remembered_peers.h"
 #include "core/job_store/segment.h"
 #include "core/outbox/line_rows.h"
 #include "core/store/keys.h"
@@ -89,6 +90,20 @@ bool is_new_store(const std::filesystem::path& data) {
 Result<bool> holds_unfinished_work(const std::filesystem::path& data) {
   const auto own = database_holds_work(data);
   return own && !*own ? database_holds_work(data / "replica") : own;
+}
+
+StoreHistory read_store_history(const std::filesystem::path& data) {
+  if (!has_database(data)) return {};
+  MemoryStore store;
+  const auto found = salvage(data / "db", [&](BytesView key, BytesView value) {
+    return keys::in_space(key, keys::Space::kMeta) ? copy_row(store, key, value) : Result<void>();
+  });
+  const auto rows = store.snapshot();
+  if (!found || !rows) return {};
+  StoreHistory history{.has_retired = !meta::retired(**rows).value_or(Bytes{}).empty()};
+  const auto peers = RememberedPeers::read(**rows);
+  for (const auto& [id, endpoint] : peers.stores()) history.met_stores.insert(id);
+  return history;
 }
 
 }  // namespace headrace::runtime

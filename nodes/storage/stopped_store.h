@@ -3,9 +3,11 @@
 #pragma once
 
 #include <filesystem>
+#include <set>
 
 #include "core/store/store.h"
 #include "headrace/error.h"
+#include "headrace/ids.h"
 
 namespace headrace::runtime {
 
@@ -18,5 +20,13 @@ bool is_new_store(const std::filesystem::path& data);
 // Damage can hide such work, and therefore counts as work. kInUse: a node runs on the directory.
 // kStore: the directory cannot be read.
 Result<bool> holds_unfinished_work(const std::filesystem::path& data);
+
+struct StoreHistory {
+  bool has_retired = false;
+  std::set<NodeId> met_stores{};
+};
+// Takes no hold on the directory, so that a node can start there meanwhile. The history is empty
+// if the store cannot be read.
+StoreHistory read_store_history(const std::filesystem::path& data);
 
 }  // namespace headrace::runtime

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/messages.h"
 #include "nodes/daemon/actions/action_table.h"
@@ -13,6 +14,7 @@
 #include "nodes/daemon/secrets.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
+#include "nodes/runtime/start_checks.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/daemon/database_options.h"
 #include "tools/cli/daemon/node_options.h"
@@ -172,13 +174,17 @@ Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
                                           .is_service = true};
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
-  if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;
+  if (opened || !plan.any_port) return opened;
+  // The default port belongs to a stopped store, and nobody expects this store there.
+  const bool gives_way = opened.error().reason == Reason::kNeedsForce &&
+                         (!internal.service.serve || runtime::last_ran_at_other_port(plan.data));
+  if (!gives_way && opened.error().code != Code::kInUse) return opened;
   const auto checked = runtime::make_setup(node, {});
   // A node without a service only retires, and serves no client.
   if (checked && internal.service.serve &&
       trust::listens_securely(checked->protection.security.mode)) {
     // Clients and workers look for the daemon at its usual port, and would find the other program.
-    if (!transport::listener_at({"127.0.0.1", checked->listen.port})) return opened;
+    if (gives_way || !transport::listener_at({"127.0.0.1", checked->listen.port})) return opened;
     return fail(
         Code::kInUse,
         opened.error().message + "; a secure daemon takes no other port unless --listen names one");

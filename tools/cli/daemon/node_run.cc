@@ -24,6 +24,7 @@
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "transport/address.h"
+#include "transport/listening/local_users.h"
 
 namespace headrace::cli {
 
@@ -54,10 +55,12 @@ void warn_of_moved_ports(const NodePlan& plan, const Node& node, const Log& log)
 void warn_at_start(const Options& options, const Node& node, const Log& log) {
   const auto bound = transport::Endpoint::parse(node.endpoint());
   if (!options.has("listen") && bound && bound->port != transport::kDefaultPort) {
-    log(LogCode::warning("daemon.port_taken"), "port " + std::to_string(transport::kDefaultPort) +
-                                                   " is taken, so commands reach this daemon "
-                                                   "only with --node " +
-                                                   node.endpoint() + " or $HEADRACE_NODE");
+    const bool is_in_use = transport::listener_at(runtime::default_endpoint()).has_value();
+    log(LogCode::warning("daemon.port_taken"),
+        "port " + std::to_string(transport::kDefaultPort) +
+            (is_in_use ? " is taken" : " is taken or belongs to a stopped store") +
+            ", so commands reach this daemon only with --node " + node.endpoint() +
+            " or $HEADRACE_NODE");
   }
   if (options.has("insecure") && options.has("allow-exec")) {
     log(LogCode::warning("daemon.insecure_exec"),
