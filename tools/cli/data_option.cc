@@ -42,6 +42,11 @@ Result<std::filesystem::path> stored_data_of(const Options& options) {
       return runtime::data_directory(option.values.front());
     }
   }
+  if (!options.has("data") && !options.has("config") && options.names_node()) {
+    return fail(Code::kInvalid,
+                "$HEADRACE_NODE names a node, which may not use the default data directory; name "
+                "the directory with --data or --config");
+  }
   return data_of(options).map([](const auto& data) { return runtime::data_directory(data); });
 }
 

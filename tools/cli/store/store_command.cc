@@ -24,14 +24,20 @@ namespace headrace::cli {
 
 namespace {
 
-// Only an explicit --node counts, because $HEADRACE_NODE may name a node on another machine.
+// --data and --config take precedence over $HEADRACE_NODE.
 Result<std::filesystem::path> data_to_back_up(const Options& options) {
-  if (!options.given("node")) return stored_data_of(options);
-  if (options.has("data") || options.has("config")) {
+  const bool names_directory = options.has("data") || options.has("config");
+  if (!options.given("node") && (names_directory || !options.names_node()))
+    return stored_data_of(options);
+  if (names_directory) {
     return fail(Code::kInvalid, "--node cannot be combined with --data or --config");
   }
   const auto daemon = reach(options);
-  if (!daemon) return fail(daemon.error());
+  if (!daemon) {
+    Error error = daemon.error();
+    error.message += "; to back up a stopped node, name its directory with --data";
+    return fail(std::move(error));
+  }
   auto data = data_directory_of(*daemon);
   if (!data) {
     return fail(data.error().code, data.error().message + "; or name the directory with --data");
@@ -53,7 +59,8 @@ int run_store_backup(const Arguments& arguments) {
       "and registrations as they were at one moment. The copy of a replica set's host "
       "includes the replica, and so the set's jobs. The command waits until a running host "
       "has caught up with its set, and fails if the host does not.\n\n"
-      "Name the data directory with --data, --config or --node. The copy includes the "
+      "Name the data directory with --data, --config, --node or $HEADRACE_NODE. Without "
+      "these, the command copies the default data directory. The copy includes the "
       "node's private key and is the same node, so never run both. To use the copy, "
       "see \"headrace store restore\".");
   options.positional("dir");
@@ -112,6 +119,7 @@ int run_store_backup(const Arguments& arguments) {
   if (as_of) static_cast<void>(note_backup(target, std::min(*as_of, began)));
   if (options.json()) {
     Json json{{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}};
+    json["source"] = data->string();
     if (replica) json["replica"] = {{"rows", replica->rows}, {"bytes", replica->bytes}};
     if (replica || !freshness.set.empty()) {
       json["stale"] = is_stale;
@@ -119,7 +127,8 @@ int run_store_backup(const Arguments& arguments) {
     }
     std::cout << line(json) << '\n';
   } else {
-    std::cout << target.string() << ": " << made->rows << " rows, " << made->bytes << " bytes\n";
+    std::cout << target.string() << ": " << made->rows << " rows, " << made->bytes
+              << " bytes, copied from " << data->string() << '\n';
     if (replica)
       std::cout << "its replica: " << replica->rows << " rows, " << replica->bytes << " bytes\n";
   }
