@@ -36,6 +36,8 @@ bool have_same_content(const Job& a, const Job& b) {
   if (b.purged) return has_fingerprint(content_of(a), fingerprint(b));
   JobContent content = content_of(a);
   content.request_digest = {};  // Both jobs were accepted, so other options make no second job.
+  // The stored jobs of release 0.6 have no digests, and their parts did not count.
+  if (content.content_digest.empty() && b.extras->content_digest.empty()) content.parts.reset();
   return content.matches(content_of(b));
 }
 
