@@ -124,7 +124,7 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   const auto asked = check_call("call_read_report", probe);
   CHECK((asked.node == kTwo && asked.probe == probe.probe));
   const call::NodeReport report{.consumers = {{"a", 4, 3, true}},
-                                .disk = {1000, 10, 100, true, "d", 9, 100, 7},
+                                .disk = {1000, 10, 100, true, "d", 9, 100, 7, 5},
                                 .last_backup = Micros{300},
                                 .move = "x",
                                 .silent_seed = "e",

@@ -188,10 +188,12 @@ TEST_CASE("The beacon has the bytes of the specification") {
   auto of_user = packet;
   of_user.host = "127.0.0.1";
   of_user.user = 1000;
+  of_user.standing = {.has_store = true, .is_service = true};
   bytes.clear();
   encode(bytes, of_user);
   CHECK(to_hex(bytes) == to_hex(golden("user_beacon")));
   CHECK(decode_beacon(bytes)->user == 1000u);
+  CHECK(decode_beacon(bytes)->standing == of_user.standing);
 }
 
 }  // namespace headrace::wire

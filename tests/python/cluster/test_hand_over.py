@@ -336,7 +336,7 @@ def test_retiring_waits_for_its_inboxes_and_ends_its_durable_registrations(owner
     assert c.outbox.discard() == 1
     c.close(retire=True)
     wait_for(lambda: "bill@c" not in labels(a))
-    assert send(a, 3)[0].destinations == 0
+    assert send(a, 3, require=0)[0].destinations == 0
 
 
 def test_shared_settings_that_only_it_has_outlive_a_node_that_retires(tmp_path):

@@ -379,6 +379,7 @@ def test_the_documented_file_is_taken_whole(tmp_path: pathlib.Path) -> None:
     text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"').replace("/var/lib/shop", str(tmp_path))
     config = tmp_path / "node.toml"
     config.write_text(text)
+    config.chmod(0o600)  # The file holds passwords.
     with Daemon("--config", str(config), "--no-beacon", "--data", str(tmp_path / "data")) as node:
         assert node.ready["name"] == "hall"
         registrations = kept(node)
