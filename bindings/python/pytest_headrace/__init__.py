@@ -23,10 +23,11 @@ def headrace_node(
 ) -> Iterator[Node]:
     """A Headrace node with an empty store, which only the nodes of this test discover.
 
-    HEADRACE_NODE names the node, so headrace.connect() and subprocesses use it by default. A node
-    with `lan=True` stays on loopback during the test.
+    During the test, every App uses this node. HEADRACE_NODE names the node, so headrace.connect()
+    and subprocesses use it by default. A node with `lan=True` stays on loopback.
     """
     from headrace import Node  # noqa: PLC0415
+    from headrace._tasks.interception import Redirection  # noqa: PLC0415
 
     with socket.socket(type=socket.SOCK_DGRAM) as beacon:
         # With SO_REUSEADDR before the bind, the kernel could choose the port of another test.
@@ -35,7 +36,8 @@ def headrace_node(
         monkeypatch.setenv("HEADRACE_BEACON", f"test:{beacon.getsockname()[1]}")
         with Node(data=tmp_path_factory.mktemp("headrace")) as node:
             monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
-            yield node
+            with Redirection(node.endpoint).applied():
+                yield node
 
 
 @pytest.fixture

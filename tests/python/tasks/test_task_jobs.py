@@ -274,8 +274,11 @@ def test_a_task_that_waits_lends_its_only_slot(app, node):
         assert factorial.enqueue(4).result(30) == afactorial.enqueue(4).result(30) == 24
 
 
-def test_a_task_of_another_endpoint_is_enqueued_there(app, node, headrace_node):
-    with closing(headrace.App("mail", node=headrace_node.endpoint)) as other:
+def test_a_task_of_another_endpoint_is_enqueued_there(app, node, tmp_path):
+    with (
+        headrace.Node(data=tmp_path / "mail") as mail,
+        closing(headrace.App("mail", node=mail.endpoint)) as other,
+    ):
         foreign = other.task(make_order)
 
         @app.task
@@ -283,7 +286,7 @@ def test_a_task_of_another_endpoint_is_enqueued_there(app, node, headrace_node):
             return foreign.enqueue(1, Decimal(1)).id
 
         with working(app, node):
-            assert headrace_node.jobs.get(parent.enqueue().result(30)).topic == "mail.make_order"
+            assert mail.jobs.get(parent.enqueue().result(30)).topic == "mail.make_order"
 
 
 def test_each_job_starts_with_an_empty_context(app, node):

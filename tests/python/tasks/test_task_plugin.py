@@ -218,6 +218,31 @@ def test_the_node_is_alone_and_is_the_default_of_clients(headrace_node):
         assert [member.id for member in client.members()] == [headrace_node.id]
 
 
+APPS_THAT_HAVE_CONNECTED = """
+import os, headrace, pytest
+apps = [headrace.App("a"), headrace.App("b", node=os.environ["HEADRACE_NODE"], owner="alone")]
+tasks = [app.task(lambda: None, name="work") for app in apps]
+def enqueue():
+    for task in tasks: task.enqueue()
+def test_before(): enqueue()
+@pytest.mark.parametrize("round", [1, 2])
+def test_isolated(headrace_node, round):
+    enqueue()
+    assert len(headrace_node.jobs.find()) == 2
+def test_after(): enqueue()
+"""
+
+
+@pytest.mark.slow
+def test_every_app_uses_the_fixtures_node_only_during_the_test(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
+    (tmp_path / "test_apps.py").write_text(APPS_THAT_HAVE_CONNECTED)
+    command = [sys.executable, "-m", "pytest", "-q"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert "4 passed" in done.stdout, done.stdout + done.stderr
+    assert len(node.jobs.find()) == 4
+
+
 def test_the_plugin_loads_by_itself_and_imports_nothing_for_other_tests(tmp_path):
     (tmp_path / "test_other.py").write_text(
         "import sys\n"

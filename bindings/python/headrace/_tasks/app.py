@@ -256,7 +256,7 @@ class App:
         self._enqueue_hooks = EnqueueHooks()
         self._worker_hooks: list[Hook] = []
         self._failure_hooks: set[str] = set()  # The topics of their tasks.
-        self._clients: dict[None, Client] = {}
+        self._clients: dict[object, Client] = {}
         self._worker: tuple[int, Node] | None = None  # The process ID and its node.
 
     def __repr__(self) -> str:
@@ -368,17 +368,25 @@ class App:
             return self._worker[1]
         if interception.of_test is not None:
             return interception.of_test.node()
-        if (client := self._clients.get(None)) is None:
+        test = interception.Redirection.current
+        clients, key = (self._clients, None) if test is None else (test.clients, self)
+        if (client := clients.get(key)) is None:
             # If threads race, setdefault() picks one client. A lock is no alternative, because a
             # fork could copy the lock while another thread holds it.
-            created = connect(self.endpoint, **self.connect_options)
-            client = self._clients.setdefault(None, created)
+            if test is None:
+                created = connect(self.endpoint, **self.connect_options)
+            else:
+                created = connect(test.endpoint)
+            client = clients.setdefault(key, created)
             if client is not created:
                 created.close()
         return client
 
     def close(self) -> None:
         """Closes the app's client, which is optional. The next use connects again."""
+        test = interception.Redirection.current
+        if test is not None and (client := test.clients.pop(self, None)) is not None:
+            client.close()
         if (client := self._clients.pop(None, None)) is not None:
             client.close()
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any, Protocol
 
-from .._headrace import Node, RunningJob
+from .._headrace import Client, Node, RunningJob
 from .._values import Signature
 from .jobs import JobRef
 from .routes import Route
@@ -41,3 +42,23 @@ class Interceptor(Protocol):
 
 
 of_test: Interceptor | None = None
+
+
+class Redirection:
+    """Makes every app use the node of a test, and leaves the apps' own clients as they are."""
+
+    current: Redirection | None = None
+
+    def __init__(self, endpoint: str) -> None:
+        self.endpoint = endpoint
+        self.clients: dict[object, Client] = {}  # By app.
+
+    @contextmanager
+    def applied(self) -> Iterator[None]:
+        before, Redirection.current = Redirection.current, self
+        try:
+            yield
+        finally:
+            Redirection.current = before
+            while self.clients:
+                self.clients.popitem()[1].close()
