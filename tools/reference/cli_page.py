@@ -112,7 +112,8 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 
 | Variable | Read by | Effect |
 |---|---|---|
-| `HEADRACE_NODE` | The program and Python | The default for `--node`, `connect()` and `App()`. |
+| `HEADRACE_NODE` | The program and Python | The default for `--node`, `connect()` and `App()`, \
+and for the `join` of a `Node()` that would discover the default address. |
 | `HEADRACE_STORES` | All | `headrace worker` and any [leaf](../operations/network.md#leaves) \
 worker set this for their tasks. A client of the worker's `--node` falls back on these stores. |
 | `STATE_DIRECTORY` | All | Where a leaf remembers its stores, and a store \

@@ -1,16 +1,18 @@
 """Installations on one machine stay apart, and a client keeps to its cluster."""
 
+import shutil
 import sys
 
 import headrace
 import pytest
-from processes import Process
+from processes import Process, closed_port
 from sandbox import LOOPBACK, Machine, machine, needs_root, new_namespace  # noqa: F401
 from waiting import wait_for
 
 # ruff: noqa: F811 - the tests take the imported fixtures as arguments
 BEACONS = {"HEADRACE_BEACON": "7420"}  # The machine has a network of its own.
 IGNORED = "member.store_ignored"
+DEFAULT = "tcp://127.0.0.1:7420"
 STAGING = "tcp://127.0.0.1:7430"
 
 
@@ -80,6 +82,76 @@ def test_a_worker_with_a_store_is_an_installation(host):
     wait_for(lambda: any("the worker is ready" in line for line in worker.stderr.lines()))
     production.wait_for_log(IGNORED)
     assert host.alive() == {"production"}
+
+
+@needs_root
+@pytest.mark.slow
+def test_a_stopped_store_keeps_the_default_port(host):
+    def refusal(*arguments):
+        done = host.machine.run(*arguments, code=None)
+        assert done.returncode != 0
+        assert f"production in {host.machine.home() / 'production'}" in done.stderr
+        return done.stderr
+
+    (host.machine.home() / "shop.py").write_text(
+        "import headrace\napp = headrace.App('shop')\n@app.task\ndef work(): pass\n"
+    )
+    production = host.daemon("production")
+    assert "runs there" in refusal("node", "--data", "staging", "--listen", DEFAULT)
+    host.daemon("staging", "--listen", STAGING).stop()
+    production.stop()
+    assert "--yes" in refusal("node")
+    assert STAGING in refusal("node", "--data", "staging", "--listen", DEFAULT)
+    worker = host.python("-m", "headrace", "worker", "shop:app", "--data", "staging")
+    wait_for(lambda: any("stopped store production" in line for line in worker.stderr.lines()))
+    assert host.daemon("staging").endpoint != DEFAULT
+    assert host.daemon("production").endpoint == DEFAULT
+
+
+@needs_root
+@pytest.mark.slow
+def test_the_default_port_passes_to_a_rightful_successor(host):
+    at_default = "--listen", DEFAULT
+    host.daemon("lost").stop()
+    shutil.rmtree(host.machine.home() / "lost")
+    host.daemon("old").stop()
+    host.daemon("forced", "--yes").stop()
+    host.machine.run("store", "backup", "backup", "--data", "forced")
+    host.machine.run("store", "restore", "backup", "--data", "restored")
+    restored = host.daemon("restored", "--moved", *at_default)
+    member = host.daemon("member", "--listen", STAGING, "--join", DEFAULT)
+    host.wait_for_members("restored member")
+    host.wait_for_members("restored member", STAGING)
+    member.stop()
+    restored.stop()
+    member = host.daemon("member", *at_default)
+    host.daemon("restored", "--listen", STAGING, "--join", DEFAULT)
+    host.wait_for_members("restored member")
+    host.machine.run("node", "--data", "member", "--retire", "--yes")
+    wait_for(lambda: not member.running)
+    assert host.daemon("new").endpoint == DEFAULT
+
+
+@needs_root
+@pytest.mark.slow
+def test_a_node_joins_the_installation_in_the_environment(host, monkeypatch):
+    host.daemon("production")
+    host.daemon("staging", "--listen", STAGING)
+    monkeypatch.setenv("HEADRACE_NODE", STAGING)
+    host.embed("plain")
+    host.embed("store", data="store")
+    host.embed("seeded", join=DEFAULT)
+    host.wait_for_members("staging plain store", STAGING)
+    host.wait_for_members("production seeded")
+
+
+def test_a_node_may_be_the_one_in_the_environment(tmp_path, monkeypatch):
+    address = f"tcp://127.0.0.1:{closed_port()}"
+    monkeypatch.setenv("HEADRACE_NODE", address)
+    monkeypatch.setenv("HEADRACE_BEACON", str(closed_port()))
+    with headrace.Node(data=tmp_path, listen=address) as store, headrace.Node() as plain:
+        store.wait_ready(20)
+        assert plain.jobs.add("work").info().owner == store.id
 
 
 @needs_root

@@ -53,6 +53,21 @@ def test_a_backup_finds_the_data_directory_by_the_file_or_by_the_daemon(host):
     )
 
 
+def test_the_store_commands_never_take_the_default_directory_for_the_named_node(host):
+    headrace.Node(data=host.home() / ".local/state/headrace").close()
+    daemon = host.daemon("hall", *LOOPBACK)
+    named = {"env": {"HEADRACE_NODE": daemon.endpoint}}
+    host.run("job", "add", "work", **named)
+    assert f"copied from {host.home() / 'hall'}" in host.run("store", "backup", "a", **named).stdout
+    assert topics_in(host, "a") == ["work"]
+    for command in ("restore", "a", "--yes"), ("check",), ("dump",), ("repair", "b"):
+        assert "HEADRACE_NODE" in host.run("store", *command, code=2, **named).stderr
+    daemon.stop()
+    assert "--data" in host.run("store", "backup", "b", code=1, **named).stderr
+    made = ask(host, "store", "backup", "b", "--data", "hall", **named)
+    assert made["source"] == str(host.home() / "hall")
+
+
 def test_a_start_on_a_backup_needs_an_answer_or_an_option(tmp_path: Path) -> None:
     data, backup, moved, forced, restored = (
         tmp_path / name for name in ("data", "backup", "moved", "forced", "restored")
