@@ -94,7 +94,7 @@ ROWS = [
     Row("settings get", "$new", SETTING, before="settings set $new=1"),
     Row("settings set", "$new:=128", "name value"),
     Row("settings remove", "$new", "name", before="settings set $new=1"),
-    Row("store backup", "$new --data anvil", "dir rows bytes"),
+    Row("store backup", "$new --data anvil", "dir rows bytes source"),
     Row("store restore", "backup --data $new", "data replaced unfinished lost repeated"),
     Row("store check", "backup", "rows bytes unreadable sound lost damage notes spaces"),
     Row("store dump", "backup", "space key bytes", wide=True),
