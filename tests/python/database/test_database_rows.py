@@ -482,7 +482,7 @@ def test_a_duplicate_row_is_erased_after_a_day(db, node):
 
 
 @only("sqlite3")
-def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node, caplog):
+def test_a_relay_reports_a_repeated_event_and_keeps_the_unmatched_ones(db, node, caplog):
     caplog.set_level("INFO", "headrace")
     node.register("order", lambda event: None, durable="billing")
     id = node.publish("order.paid", durable=True, require=1).id
@@ -491,7 +491,7 @@ def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node,
         outbox.publish(db.own, "unwanted")
     assert relay_once(db, node) == 4
     assert "1 event (at 'order.paid') had been stored within the last ten minutes" in caplog.text
-    assert "3 events (the first at 'unwanted') had no durable registration" in caplog.text
+    assert node.outbox.info().unmatched_topics == {"unwanted": 3}
 
 
 @pytest.mark.slow
