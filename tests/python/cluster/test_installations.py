@@ -146,7 +146,8 @@ def test_a_node_joins_the_installation_in_the_environment(host, monkeypatch):
 
 
 def test_a_node_may_be_the_one_in_the_environment(tmp_path, monkeypatch):
-    address = f"tcp://127.0.0.1:{closed_port()}"
+    with headrace.Node() as earlier:
+        address = earlier.endpoint
     monkeypatch.setenv("HEADRACE_NODE", address)
     monkeypatch.setenv("HEADRACE_BEACON", str(closed_port()))
     with headrace.Node(data=tmp_path, listen=address) as store, headrace.Node() as plain:
@@ -181,7 +182,7 @@ def test_a_program_follows_the_default_address_and_not_the_daemon_that_had_it(ho
     host.embed("program", data="program")
     host.wait_for_members("staging program")
     staging.stop()
-    host.daemon("production")
+    host.daemon("production", "--yes")
     host.wait_for_members("production program")
     host.daemon("staging", "--listen", STAGING).wait_for_log(IGNORED)
     assert host.alive(STAGING) == {"staging"}

@@ -38,7 +38,7 @@ def test_a_secure_node_retires_while_its_successor_has_the_port(lan):
     leaving = here.daemon("leaving", *named)
     job = here.run("job", "add", "work").stdout.split()[0]
     leaving.stop()
-    heir = here.daemon("heir", *named)
+    heir = here.daemon("heir", *named, "--yes")
     retired = here.run("node", "--data", "leaving", *named, "--join", heir.endpoint, "--retire")
     assert "handed over 1 jobs" in retired.stdout
     here.run("job", "show", job)
