@@ -336,6 +336,7 @@ def damaged_table(folder):
         # This log would become a second table. After 100 lookups that read both tables, LevelDB
         # would compact them, and a compaction that meets damage stops all writes.
         os.truncate(largest(owner, "*.log"), 0)
+        (owner.data / "db/SYNCED").unlink()  # It would reveal the truncation.
         table = largest(owner, "*.ldb")
         rows = table.read_bytes()
         flip(table, rows.index(bytes.fromhex(ids[0])))  # among the records

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import headrace
 import pytest
-from processes import Daemon, run
+from processes import ANY_PORT, Daemon, run
 from replica_sets import Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
@@ -17,6 +17,37 @@ def delete(folder: Path, pattern: str) -> None:
     assert files
     for file in files:
         file.unlink()
+
+
+def rotate(folder: Path, pattern: str) -> None:
+    logs = list(folder.glob(pattern))
+    assert logs
+    for log in logs:
+        log.rename(f"{log}.1")
+        log.touch()
+
+
+def test_rotating_the_logs_of_a_stopped_store_or_its_backup_loses_nothing(tmp_path: Path) -> None:
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    with Daemon("--data", data) as daemon, headrace.connect(daemon.endpoint) as client:
+        client.jobs.add_many([{"topic": "work"}] * 20)
+        run("store", "backup", backup, "--data", data)
+    rotate(tmp_path, "*/db/*.log")
+    for folder in (data, backup):
+        with headrace.Node(data=folder, beacon=False, moved=folder == backup) as node:
+            assert node.jobs.count() == 20
+
+
+def test_a_log_that_was_rotated_after_a_crash_is_refused(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    with Daemon("--data", data) as daemon, headrace.connect(daemon.endpoint) as client:
+        client.jobs.add("work")
+        daemon.kill()
+        daemon.wait()
+    rotate(data, "db/*.log")
+    assert "emptied" in run("store", "check", data, code=1).stdout
+    assert "emptied" in run("node", "--data", data, "--listen", ANY_PORT, code=1).stderr
+    assert "incomplete" in run("store", "backup", tmp_path / "copy", "--data", data, code=1).stderr
 
 
 def test_a_deleted_log_loses_no_job_even_in_a_crash(tmp_path: Path) -> None:
@@ -63,6 +94,7 @@ def test_a_replica_set_outlasts_the_loss_of_every_log(cluster: Cluster) -> None:
         client.jobs.add("work")
     for host in cluster.hosts:
         host.stop()
+        rotate(host.data, "replica/db/*.log")
         run("store", "check", host.data)
     for host in cluster.hosts:
         host.start()

@@ -21,6 +21,13 @@ def payload_of(n):
     return n.to_bytes(2, "big") * (n % 3 * 200)
 
 
+def as_after_a_crash(data):
+    """Copies an idle store. A closed one would have nothing in its log."""
+    return shutil.copytree(
+        data, data.with_suffix(".copy"), ignore=shutil.ignore_patterns("ballast")
+    )
+
+
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
     """Jobs 0 to 299 in two tables and a log; every second one has ended."""
@@ -41,7 +48,8 @@ def original(tmp_path_factory):
                 )
                 for job in jobs[::2]:
                     job.result(DEADLINE)
-    (data / "ballast").unlink(missing_ok=True)
+            if first == 200:
+                data = as_after_a_crash(data)
     return data
 
 
@@ -112,7 +120,8 @@ def with_events(tmp_path_factory):
             node.outbox.pause("audit@shop")
             for n in range(first, first + 100):
                 node.publish("order", {"n": n}, payload_of(n), durable=True, require=2)
-    (data / "ballast").unlink(missing_ok=True)
+            if first == 200:
+                data = as_after_a_crash(data)
     return data
 
 
