@@ -56,7 +56,7 @@ def test_parts_wait_for_disk_space_while_other_jobs_go_on(
 
 def test_jobs_that_handlers_add_do_not_fill_the_disk(store: Daemon, worker: headrace.Node) -> None:
     worker.jobs.add_many([{"topic": "split"}] * 60)
-    worker.consume("split", lambda job: job.add("piece", payload=LARGE).id)
+    worker.consume("split", lambda job: job.add("piece", payload=LARGE))
     store.wait_for_log("job.waits_for_disk")
 
     def is_done() -> bool:
