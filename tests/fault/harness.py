@@ -175,6 +175,8 @@ def main(checks):
         sys.exit(f"usage: {sys.argv[0]} {'|'.join(checks)}")
     began = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="headrace-") as folder:
+        # Checks that run at the same time give their stores the same names and addresses.
+        os.environ["STATE_DIRECTORY"] = f"{folder}/state"
         try:
             checks[sys.argv[1]](pathlib.Path(folder))
         except Skip as reason:

@@ -93,7 +93,7 @@ def locked_outbox_table(farm):
     path = farm.folder / "shop.db"
     shop = farm.enter_context(contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)))
     outbox.create(shop)
-    outbox.publish(shop, "order.paid")
+    outbox.publish(shop, "order.paid", require=0)
     shop.commit()
     farm.callback(shop.rollback)
     shop.execute("BEGIN EXCLUSIVE")

@@ -109,11 +109,11 @@ def second_machine(site):
     # After the pairing, each store explains why the other machine's programs do not use it.
     for machine, node, advice in (first, hidden, "with --lan"), (second, local, "without --data"):
         end(node)
-        again = start_node(machine, "again")
+        again = start_node(machine, "again", "--yes")
         again.stderr.line_with(advice)
         end(again)
 
-    daemon = first.daemon()
+    daemon = first.daemon("--yes")
     worker = second.start("worker", *work)
     assert produce(0).stdout == f"{second.name}\n"
     end(worker)

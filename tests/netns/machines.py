@@ -69,6 +69,7 @@ class Machine:
         self.credential = self.home / "config" / "headrace" / "credential"
         self.data = self.home / "data"
         self.variables = {"HOME": self.home, "XDG_CONFIG_HOME": self.home / "config"}
+        self.variables["STATE_DIRECTORY"] = self.home / ".local/state"
 
     def prefix(self, **variables):
         """The words that run a command on this machine, with further environment variables."""
