@@ -276,7 +276,7 @@ EXPECTED = {
     "outcome_row_body": [False, [2, 0, PART, 4, TIME, b"\x2a"]],
     "large_outcome_row_body": [True, [2, 0, PART, 4, TIME, b""]],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
-    "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],
+    "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000, True, True, False]],
 }
 
 
