@@ -85,6 +85,7 @@ def test_large_params_reach_a_shell_worker(store, shop):
         "job",
         "run",
         "shell",
+        "--allow-omitted",
         "--node",
         store.endpoint,
         "--",

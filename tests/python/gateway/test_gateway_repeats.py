@@ -37,7 +37,9 @@ def test_a_native_add_keeps_its_comparison(shop, store):
     body = {"topic": "native", "payload": "a"}
     job = shop.call("/v1/jobs", body, headers={"Idempotency-Key": "native"})["id"]
     with headrace.connect(store.endpoint) as client:
-        assert client.jobs.add("native", payload=b"b", id=job).id == job
+        assert client.jobs.add("native", payload=b"a", id=job, title="other").id == job
+        with pytest.raises(headrace.Invalid, match="payload"):
+            client.jobs.add("native", payload=b"b", id=job)
     assert shop.call("/v1/jobs", body | {"id": job, "title": "other"})["repeated"] is True
 
 
