@@ -12,7 +12,6 @@ import importlib
 import itertools
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cache
 from typing import Any
 from weakref import WeakKeyDictionary, ref
 
@@ -23,6 +22,7 @@ Action = Callable[[], None]
 _TABLE = "temp.headrace_eager_jobs"
 _SETTING = "'headrace.eager_jobs'"
 _marks = itertools.count()
+_subclasses: dict[type, type] = {}
 # By the outermost transaction of a Connection. A value must not keep its key alive.
 _waiting: WeakKeyDictionary[Any, dict[int, tuple[Action, ref[Any] | None]]] = WeakKeyDictionary()
 _due: WeakKeyDictionary[Any, list[Action]] = WeakKeyDictionary()  # By the committing Session.
@@ -64,11 +64,13 @@ def _session_of(db: Any) -> ref[Any] | None:
 
 def _intercept_commit(transaction: Any) -> None:
     """Changes the class of the transaction, because SQLAlchemy has no event after the commit."""
-    if type(transaction).__module__ != __name__:
-        transaction.__class__ = _subclass(transaction.__class__)
+    if (base := type(transaction)).__module__ == __name__:
+        return
+    if base not in _subclasses:
+        _subclasses[base] = _subclass(base)
+    transaction.__class__ = _subclasses[base]
 
 
-@cache
 def _subclass(base: Any) -> type:
     def prepare(self: Any) -> None:  # The marks of a two-phase transaction are unreadable later.
         _drop_rolled_back(self.connection)
