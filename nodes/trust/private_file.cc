@@ -15,6 +15,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "nodes/storage/data_directory.h"
+#include "transport/listening/local_users.h"
 
 namespace headrace::runtime {
 namespace {
@@ -120,6 +121,8 @@ Result<void> PrivateFile::check_hidden() const {
 
 Result<void> PrivateFile::check_secret() const {
   if (!S_ISREG(status_.st_mode) || is_mounted_secret()) return {};
+  // Root manages the credentials that it has given to the users of services.
+  if (::geteuid() == 0 && transport::is_trusted_user(status_.st_uid)) return check_hidden();
   return check_hidden().and_then([this] { return check_owner(); });
 }
 
