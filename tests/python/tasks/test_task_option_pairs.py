@@ -245,8 +245,7 @@ TABLE = {
     "db": Row(
         {"db": lambda trial: trial.services.db},
         waits_for_the_commit,
-        refused=NESTED | SCHEDULE | GATEWAY,
-        warns=EAGER,
+        refused=NESTED | SCHEDULE | GATEWAY | EAGER,
     ),
     "now": Row({"now": True}, outlives_a_failed_task, NESTED | SCHEDULE | GATEWAY | OUTBOX),
     # These options belong to the task, and apply to each job of its topic.
