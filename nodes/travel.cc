@@ -99,7 +99,7 @@ Result<void> control::move_queue(const std::weak_ptr<CallTarget>& target, const 
 Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
                           std::optional<Millis> timeout) {
   if (force && job::check_queue_name(name)) {
-    const auto needed = control::check_force_is_needed({target_, timers::kCallTimeout}, name, to);
+    auto needed = control::check_force_is_needed({target_, timers::kCallTimeout}, name, to);
     if (!needed && needed.error().reason != Reason::kNeedsForce) return needed;
     force = needed.has_value();
   }

@@ -22,7 +22,7 @@ bool covers(const TopicPattern& pattern, std::string_view topic) {
 }  // namespace
 
 Result<bool> Destinations::refresh(Node& node, MonoTime now) {
-  const auto changed = refresh_backlogs(node, now);
+  auto changed = refresh_backlogs(node, now);
   if (!changed || order_ == RelayOrder::kTable) return changed;
   return refresh_queues(node, now).map([&](bool other_queues) { return other_queues || *changed; });
 }
