@@ -16,6 +16,7 @@
 #include "core/store/env.h"
 #include "core/store/file_check.h"
 #include "core/store/file_watch.h"
+#include "core/store/files.h"
 #include "core/store/foreign_file.h"
 #include "core/store/leveldb_snapshot.h"
 #include "core/store/leveldb_status.h"
@@ -43,6 +44,13 @@ bool stage(const WriteBatch& batch, leveldb::WriteBatch& staging) {
                erases = true;
              });
   return erases;
+}
+
+// After a flush, LevelDB deletes the previous log in the background, and a close would cut that short.
+void await_single_log(const std::filesystem::path& database) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{2};
+  while (list_files(database).logs.size() > 1 && std::chrono::steady_clock::now() < until)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
 }
 
 // For example "db/000003.log and 2 other files".
@@ -81,7 +89,8 @@ LevelDbStore::~LevelDbStore() {
   // A store that has refused to open stays as it is. After a failure, the log still has the rows.
   if (options_.empty_log_at_close && writes_ > 0 && alive()) {
     const auto space = space_.look();
-    if (space && space->free >= 2 * options_.write_buffer) static_cast<void>(reclaimer_->flush());
+    if (space && space->free >= 2 * options_.write_buffer && reclaimer_->flush().ok())
+      await_single_log(database_);
   }
   reclaimer_.reset();
   db_.reset();
