@@ -44,10 +44,11 @@ TEST_CASE("a header is a text, found by its whole name") {
   input.params = params;
   for (const auto* text :
        {"$header.trace = 't1' AND trace = 'no'", "$header.content.type LIKE 'js%'",
-        "$header.n IN ('3') AND NOT $header.n = 3", "$header.absent IS NULL"}) {
+        "$header.n IN ('3')", "$header.absent IS NULL"}) {
     CAPTURE(text);
     CHECK(parse(text).matches(input) == T);
   }
+  CHECK(parse("$header.n = 3").matches(input) == U);
   input.headers = {};
   CHECK(parse("$header.trace = 't1'").matches(input) == U);
   input.headers = BytesView(headers).substr(0, 3);  // cut off
