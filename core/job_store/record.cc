@@ -55,6 +55,21 @@ unsigned parts_of(const Standing& job) {
 
 }  // namespace
 
+void Job::use_late_keys() {
+  const JobExtras& late = *extended->late_keys;
+  JobExtras& own = extras.edit();
+  if (!late.queue.empty()) own.queue = late.queue;
+  if (!late.key.empty()) {
+    own.key = late.key;
+    own.key_until = late.key_until;
+  }
+  if (late.unique.empty()) return;
+  own.unique = late.unique;
+  own.unique_until = late.unique_until;
+  own.unique_for = late.unique_for;
+  own.unique_after = late.unique_after;
+}
+
 std::size_t Job::memory() const {
   auto bytes = sizeof(Job) + 64 + topic.size() + params.size() + payload.size() + result.size() +
                error.size() + traceback.size();
@@ -208,6 +223,7 @@ bool decode_contents(BytesView body, Job& job) {
   } else {
     call::Get::whole(in, job.extras.edit());
   }
+  if (job.extended->late_keys) job.use_late_keys();
   job.priority = job.extended->priority.value_or(static_cast<std::uint8_t>(in.u64(9)));
   job.level = static_cast<Level>(in.u64(static_cast<std::uint64_t>(Level::kOs)));
   job.max_attempts = in.u32();

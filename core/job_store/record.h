@@ -108,6 +108,8 @@ struct ExtendedState {
   bool missed_deadline = false;
   bool was_told_to_end = false;  // A caller has stopped the job after its deadline had done so.
   std::optional<WallTime> unreached_start{};  // `due` of a workflow's job that finished earlier.
+  // The keys that its task has declared after its add, and their options. See Job::use_late_keys().
+  Rare<JobExtras> late_keys{};
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -136,6 +138,9 @@ struct ExtendedState {
     f.later(id_from_tenant, false).later(stop_cause, FactKind::kNone).later(awaits_root, false);
     f.later_if(unreached_start.has_value(), [&] { f.time(unreached_start); });
     f.later(missed_deadline, false).later(was_told_to_end, false);
+    bool has_late_keys = static_cast<bool>(late_keys);
+    f.later(has_late_keys, false);
+    if (has_late_keys) f.one(late_keys.edit());
   }
 };
 
@@ -254,6 +259,7 @@ struct Job : Standing {
     errors.push_back(error);
     if (errors.size() > limits::kErrorsKept) errors.erase(errors.begin());
   }
+  void use_late_keys();  // Copies ExtendedState::late_keys into `extras`.
   std::size_t memory() const;
   void measure();    // Sets `other_bytes`.
   void drop_bulk();  // Frees the payload and large params of a stored job.

@@ -52,6 +52,8 @@ Millis retry_delay(const Backoff& backoff, unsigned failed, double unit);
 
 class TaskTable final {
  public:
+  using ByTopic = std::map<std::string, TaskOptions, std::less<>>;
+
   // Takes the value of a record. Ignores unknown options. Fails with kInvalid if a value is
   // invalid, in which case the other options still apply.
   Result<void> read(const ParamSet& record);
@@ -60,6 +62,7 @@ class TaskTable final {
   const TaskOptions* find(std::string_view topic, const std::vector<std::string>& tags) const {
     return tasks_.empty() ? nullptr : look_up(topic, tags);
   }
+  const ByTopic& all() const { return tasks_; }
   bool has_keys() const { return has_keys_; }  // Whether any task has a KeyTemplate.
   // The backoff of a job with this topic in this queue.
   Backoff backoff_of(std::string_view topic, const QueueSpec& queue) const;
@@ -67,7 +70,7 @@ class TaskTable final {
  private:
   const TaskOptions* look_up(std::string_view topic, const std::vector<std::string>& tags) const;
 
-  std::map<std::string, TaskOptions, std::less<>> tasks_;
+  ByTopic tasks_;
   bool has_keys_ = false;
 };
 

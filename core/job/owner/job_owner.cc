@@ -136,6 +136,7 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
   storage_.journal().segments().follow(table);
   const bool reshaped = queues_.follow(table);
   if (reshaped) active_.follow_queues();
+  late_keys_.on_tasks_changed(turn, before->tasks());
   nodes_.open_all_windows(turn);
   // The jobs that have not begun were dispatched under other rules, so they are recalled.
   std::set<const Window*> outdated;

@@ -123,7 +123,8 @@ class JobOwner final {
   JobNotifier notifier_{storage_};
   JobFinisher finisher_;
   JobRequeuer requeuer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_};
-  JobSender sender_{storage_, queues_, dispatcher_, active_, waiting_, notifier_, finisher_, requeuer_, config_.options.early_dispatch};
+  LateKeys late_keys_{storage_, queues_, dispatcher_, fetcher_, waiting_, finisher_};
+  JobSender sender_{storage_, queues_, dispatcher_, active_, waiting_, notifier_, finisher_, requeuer_, late_keys_, config_.options.early_dispatch};
   WritePacer pacer_;
   AddStager add_stager_{storage_, queues_, pacer_, config_.options};
   JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_, add_stager_};

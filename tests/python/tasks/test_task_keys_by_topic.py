@@ -117,7 +117,7 @@ def test_a_job_from_before_the_declaration_can_be_repeated_and_retried(app, node
     first = node.jobs.add("shop.charge", id="17" * 16)
     declare(app, node, key="{account}")
     assert node.jobs.add("shop.charge", id=first.id).id == first.id
-    first.stop()
+    wait_for(lambda: first.info().state == "ERROR")
     assert first.retry().info().key is None
 
 
@@ -127,3 +127,48 @@ def test_a_workflow_that_would_ignore_a_key_is_refused(app, node):
         node.jobs.add_workflow(WorkflowSpec({"topic": "a"}, [WorkflowSpec({"topic": task.topic})]))
     with pytest.raises(headrace.Invalid, match="cannot order the parts"):
         node.jobs.add_workflow(WorkflowSpec({"topic": task.topic}, [WorkflowSpec({"topic": "a"})]))
+
+
+def test_jobs_from_before_the_declaration_get_the_keys(app, node):
+    def add(order, **params):
+        return node.jobs.add("shop.charge", {"order": order, **params})
+
+    jobs = [add(order, account="ada") for order in (1, 2, 1, 3)]
+    keyless = add(4)
+    declare(app, node, key="{account}", unique="{order}")
+    runs = []
+    node.consume("shop.charge", lambda job: runs.append((job.params["order"], job.key)), 4)
+    wait_for(lambda: node.jobs.count(state="SUCCEEDED") == 3 and keyless.info().state == "ERROR")
+    assert runs == [(1, "ada"), (2, "ada"), (3, "ada")]
+    assert jobs[2].info().state == "DROPPED"
+    assert "to run the job without the key, retry it" in keyless.info().error
+    keyless.retry().result(DEADLINE)
+    assert runs[-1] == (4, None)
+
+
+def test_the_retry_of_a_job_from_before_the_declaration_gets_the_keys(app, node):
+    def add(order):
+        return node.jobs.add("shop.charge", {"order": order, "account": "ada"})
+
+    done_later, first, duplicate = failed = [add(order) for order in (1, 2, 2)]
+    for job in failed:
+        job.stop()
+    declare(app, node, key="{account}", unique="{order}")
+    consumer = node.consume("shop.charge", lambda job: None)
+    add(1).result(DEADLINE)
+    consumer.stop()
+    with pytest.raises(headrace.Invalid, match="has succeeded with the same unique key"):
+        done_later.retry()
+    copy = first.retry().info()
+    assert (copy.key, copy.unique) == ("ada", "2")
+    with pytest.raises(headrace.Invalid, match="holds its unique key"):
+        duplicate.retry()
+
+
+def test_a_late_key_takes_no_job_out_of_a_suspended_queue(app, node):
+    node.queues["payments"].set(concurrency=4)
+    node.queues["default"].suspend()
+    job = node.jobs.add("shop.charge", {"account": "ada"})
+    declare(app, node, key="{account}", queue="payments")
+    wait_for(lambda: job.info().key == "ada")
+    assert job.info().queue == "default"

@@ -133,12 +133,7 @@ def test_a_worker_warns_where_the_keys_of_a_task_do_not_hold(site):
     (site.folder / "lab.py").write_text(LAB + KEYS)
     worker, client = site.back_end(app="lab")
     client.jobs.add("local", key="a").result(DEADLINE)
-    assert not logged(site, "task.keys_per_store") + logged(site, "task.key_missing")
-    first, second = (client.jobs.add("local", tags=["headrace.own-options"]) for _ in range(2))
-    for job in (first, second):
-        job.result(DEADLINE)
-    [line] = logged(site, "task.key_missing")
-    assert first.id in line or second.id in line
+    assert not logged(site, "task.keys_per_store")
 
     site.start("--data=other", *LOOPBACK, f"--join={worker.ready['listen']}", app="lab")
     [line] = logged(site, "task.keys_per_store")

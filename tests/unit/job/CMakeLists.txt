@@ -5,5 +5,5 @@ headrace_test(unit_job REGULAR_CASES LABELS cpu COST 60
     hour_count_test.cc topic_list_test.cc terms_codec_test.cc supervision_test.cc broken_worker_test.cc
     tag_index_test.cc
     deliveries_test.cc failure_hooks_test.cc owner_parts.cc owner_tables_test.cc owner_lifecycle_test.cc owner_workers_test.cc
-    staging_test.cc
+    staging_test.cc late_keys_test.cc
   LIBRARIES headrace_core_job)

@@ -51,8 +51,9 @@ struct LifecycleParts : TableParts {
       waiting,    nodes,
       notifier,   [this](Turn&, const Job& job) { finished.push_back(job.state); }};
   JobRequeuer requeuer{storage, queues, active, fetcher, waiting, notifier, finisher};
-  JobSender sender{storage,  queues,   dispatcher, active, waiting,
-                   notifier, finisher, requeuer,   true};
+  LateKeys late_keys{storage, queues, dispatcher, fetcher, waiting, finisher};
+  JobSender sender{storage,  queues,   dispatcher, active,    waiting,
+                   notifier, finisher, requeuer,   late_keys, true};
   WritePacer pacer;
   AddStager stager{storage, queues, pacer, {}};
   JobAdmission admission{storage, queues, waiting, notifier, sender, stager};

@@ -18,7 +18,6 @@ from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
 from .edits import EditWatch
-from .key_checks import watched_arun, watched_run
 from .logs import JobLogger
 from .memory import format_size, resident_bytes
 
@@ -93,7 +92,7 @@ def thread_handler(
     log: JobLogger | None,
     edits: EditWatch | None,
 ) -> Handler[object]:
-    handler: Handler[object] = _by_topic({task.topic: watched_run(task) for task in tasks}, edits)
+    handler: Handler[object] = _by_topic({task.topic: task.run_job for task in tasks}, edits)
     if log is not None:
         handler = _logged(handler, log)
     return functools.reduce(_budgeted, budgets, handler)
@@ -105,7 +104,7 @@ def async_handler(
     log: JobLogger | None,
     edits: EditWatch | None,
 ) -> AsyncHandler:
-    handler: AsyncHandler = _by_topic({task.topic: watched_arun(task) for task in tasks}, edits)
+    handler: AsyncHandler = _by_topic({task.topic: task.arun_job for task in tasks}, edits)
     if log is not None:
         handler = _alogged(handler, log)
     return functools.reduce(_abudgeted, budgets, handler)

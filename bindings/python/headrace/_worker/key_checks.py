@@ -2,65 +2,20 @@
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from .. import _log
-from .._headrace import Error, Invalid, Node, RunningJob, _matches, _to_seconds
+from .._headrace import Error, Invalid, Node, _matches, _to_seconds
 from .._tasks.app import App, Task
 from .._tasks.queues import Queues, _existing_queues
 
 _DEFAULT_KEEP = "1d"  # The default of a node's `keep_results`.
 
 
-def watched_run(task: Task[Any, Any]) -> Callable[[RunningJob], object]:
-    """Returns the handler of a plain task. Only a task with a key pays for the check."""
-    if (check := _key_check(task)) is None:
-        return task.run_job
-
-    def run(job: RunningJob) -> object:
-        check(job)
-        return task.run_job(job)
-
-    return run
-
-
-def watched_arun(task: Task[Any, Any]) -> Callable[[RunningJob], Awaitable[object]]:
-    """The form of `watched_run()` for an async task."""
-    if (check := _key_check(task)) is None:
-        return task.arun_job
-
-    async def run(job: RunningJob) -> object:
-        check(job)
-        return await task.arun_job(job)
-
-    return run
-
-
 def _declares(task: Task[Any, Any], option: str) -> bool:
     templates = task._encoder.templates
     return option in task.options or (templates is not None and option in templates.texts)
-
-
-def _key_check(task: Task[Any, Any]) -> Callable[[RunningJob], None] | None:
-    if not _declares(task, "key"):
-        return None
-    jobs_without_key = itertools.count()
-
-    def check(job: RunningJob) -> None:
-        if job.key is None and next(jobs_without_key) == 0:
-            _log.warning(
-                "task.key_missing",
-                "job %s at %s runs without the ordering key that its task declares, because it "
-                "was added before a worker had declared that key; start the worker first, or pass "
-                "the key, as in `headrace job add --key`; ignore this warning if the job was "
-                "enqueued with using(key=None)",
-                job.id,
-                task.topic,
-            )
-
-    return check
 
 
 def _window_of(task: Task[Any, Any]) -> float:

@@ -1,5 +1,6 @@
 #include "core/job/owner/lifecycle/job_changer.h"
 
+#include "core/job/owner/lifecycle/later_successes.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::job {
@@ -36,6 +37,7 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
     if (is_stored && outgoing_.contains(job->number)) return true;
     return change_one(later, job, how, kill_at, by);
   };
+  if (call.how == How::kRetry) return retry_each(turn, call.numbers, one, std::move(done));
   change_each(turn, call.numbers, call.how, one, std::move(done));
 }
 
@@ -93,7 +95,23 @@ void JobChanger::retry(Turn& turn, const call::RetryStep& call, const AddedBy& b
     if (run != 0) return retrier_.retry(later, job, by, run).map([] { return true; });
     return retrier_.check(later, *job, room, result).map([] { return true; });
   };
+  // The step with a run follows a check, and must not leave the workflow half retried.
+  if (call.run == 0) return retry_each(turn, call.numbers, one, std::move(done));
   change_each(turn, call.numbers, How::kRetry, one, std::move(done));
+}
+
+void JobChanger::retry_each(Turn& turn, const std::vector<std::uint64_t>& numbers, ChangeOne retry,
+                            Changed done) {
+  auto go_on = [this, numbers, retry = std::move(retry), done = std::move(done)](
+                   Turn& next, RetryRefusals refusals) {
+    auto one = [retry, refusals = std::move(refusals)](Turn& later, const JobPtr& job,
+                                                       ChangedJobs& result) -> Result<bool> {
+      const auto refusal = refusals.find(job->number);
+      return refusal != refusals.end() ? fail(refusal->second) : retry(later, job, result);
+    };
+    change_each(next, numbers, How::kRetry, std::move(one), done);
+  };
+  find_later_successes(turn, storage_, fetcher_, numbers, std::move(go_on));
 }
 
 void JobChanger::change_each(Turn& turn, const std::vector<std::uint64_t>& numbers, How how,

@@ -41,6 +41,8 @@ class JobChanger final {
   using ChangeOne = std::function<Result<bool>(Turn&, const JobPtr&, ChangedJobs& result)>;
   void change_each(Turn& turn, const std::vector<std::uint64_t>& numbers, call::ChangeJobs::How how,
                    ChangeOne change, Changed done);
+  void retry_each(Turn& turn, const std::vector<std::uint64_t>& numbers, ChangeOne retry,
+                  Changed done);
   bool store_stop(Turn& turn, const JobPtr& root, call::ChangeJobs::How how,
                   std::optional<std::uint64_t> kill_after);
   Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how,

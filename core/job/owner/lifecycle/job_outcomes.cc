@@ -48,7 +48,10 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
       if (extended.stop_cause == FactKind::kDeadline)
         topic.on_failure(turn.mono, took, job->number);
       storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
-      return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as, *job));
+      std::string why = why_ended(*extended.ends_as, *job);
+      // A retry would repeat the work.
+      if (kind == JobEnd::Kind::kOk) why += ", but its handler had done its work";
+      return finisher_.cancel(turn, job, *extended.ends_as, std::move(why));
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};

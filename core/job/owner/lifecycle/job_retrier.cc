@@ -1,6 +1,8 @@
 #include "core/job/owner/lifecycle/job_retrier.h"
 
 #include "core/job/owner/lifecycle/job_finisher.h"
+#include "core/job/owner/lifecycle/later_successes.h"
+#include "core/job/owner/lifecycle/task_keys.h"
 #include "core/job_store/add_again.h"
 
 namespace headrace::job {
@@ -43,7 +45,9 @@ bool JobRetrier::may_take_key(const Job& job, bool holds_key) {
   return !job.extras->retry_of || job.deliveries > 0;
 }
 
-Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
+Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& stored) {
+  const JobPtr keyed = with_late_keys(stored, queues_.table()->tasks());
+  const Job& job = keyed ? *keyed : stored;
   const auto refuse = [&](const std::string& why) {
     return fail(Code::kInvalid, "cannot retry job " + job.id.hex() + ": " + why);
   };
@@ -59,9 +63,7 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
         "its payload was deleted when the job finished; add a new job with the same payload");
   const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  if (holder && holder->id != job.id)
-    return refuse("job " + holder->id.hex() +
-                  " now holds its unique key; if that job does the work, remove the failed job");
+  if (holder && holder->id != job.id) return fail(key_is_held(job, holder->id));
   NewJob copy = to_add_again(job);
   copy.not_before = job.extended->unreached_start;
   JobExtras& extras = copy.extras.edit();

@@ -17,7 +17,7 @@ class JobRetrier final {
  private:
   bool is_key_taken(const Job& job);
   bool may_take_key(const Job& job, bool holds_key);
-  Result<NewJob> copy_of(const Now& now, const Job& job);
+  Result<NewJob> copy_of(const Now& now, const Job& stored);
   WorkflowStep step_of_copy(const Now& now, const Job& job);
 
   JobStorage& storage_;

@@ -120,7 +120,7 @@ void JobSender::assign_all(Turn& turn) {
 
 Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& best,
                           std::uint64_t shared_place) {
-  if (!active_.has_room()) return nullptr;
+  if (!active_.has_room() || late_keys_.is_sweeping(lane.topic)) return nullptr;
   const auto number = lane.rank.place.job;
   if (waiting_.outgoing().contains(number)) {
     queues_.remove(lane, number);
@@ -148,11 +148,7 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
       return &best;
     }
   }
-  if (job->expired(turn.wall)) {
-    finisher_.expire(turn, job);
-    return &best;
-  }
-  if (job->extras && finisher_.drop_if_key_lost(turn, job)) return &best;
+  if (!may_start(turn, job)) return &best;
   if (start == Start::kWhenFreed) {
     outcome_room_.log_wait(turn, lane.topic);
     waiting_.timers().hold_back(turn, number, lane);
@@ -168,6 +164,15 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
   dispatch(turn, std::move(job), queues_.start(lane), lane, *window, urgency,
            shared_place != 0 ? std::optional(shared_place) : std::nullopt);
   return window;
+}
+
+bool JobSender::may_start(Turn& turn, const JobPtr& job) {
+  if (job->expired(turn.wall)) {
+    finisher_.expire(turn, job);
+    return false;
+  }
+  if (job->extras && finisher_.drop_if_key_lost(turn, job)) return false;
+  return !late_keys_.is_sweeping(job->topic) && !late_keys_.apply(turn, job);
 }
 
 // When a queue has too many rerouted jobs, the next one stays in its lane and holds up the others.

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "core/job/owner/lifecycle/job_requeuer.h"
+#include "core/job/owner/lifecycle/late_keys.h"
 #include "core/job/owner/tables/outcome_room.h"
 
 namespace headrace::job {
@@ -12,7 +13,7 @@ class JobSender final {
  public:
   JobSender(JobStorage& storage, Queues& queues, Dispatcher& dispatcher, ActiveJobs& active,
             WaitingJobs& waiting, JobNotifier& notifier, JobFinisher& finisher,
-            JobRequeuer& requeuer, bool early_dispatch)
+            JobRequeuer& requeuer, LateKeys& late_keys, bool early_dispatch)
       : storage_(storage),
         queues_(queues),
         dispatcher_(dispatcher),
@@ -21,6 +22,7 @@ class JobSender final {
         notifier_(notifier),
         finisher_(finisher),
         requeuer_(requeuer),
+        late_keys_(late_keys),
         early_dispatch_(early_dispatch) {}
 
   // Starts as many jobs as the consumers have credit for. Call it once a turn.
@@ -29,6 +31,9 @@ class JobSender final {
   // cannot go on now. With `shared_place`, the job joins that place instead of taking a free one.
   Window* assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& best,
                  std::uint64_t shared_place = 0);
+  // Checks a waiting job just before its start. Returns false if the job must wait for its keys,
+  // or has just got them, or has finished instead.
+  bool may_start(Turn& turn, const JobPtr& job);
   // The job must have left `lane` already. Without `shared_place`, the job may open a shared place.
   // With 0, the job does not share its place.
   void dispatch(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window,
@@ -63,6 +68,7 @@ class JobSender final {
   JobNotifier& notifier_;
   JobFinisher& finisher_;
   JobRequeuer& requeuer_;
+  LateKeys& late_keys_;
   ReroutedJobs& rerouted_ = waiting_.rerouted();
   const bool early_dispatch_;
   OutcomeRoom outcome_room_;

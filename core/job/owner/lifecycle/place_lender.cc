@@ -141,8 +141,7 @@ void PlaceLender::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
     return wait_for_place(run, job, lenders);
   if (waiting_.timers().is_set_aside(job->number) || !active_.has_room()) return;
   if (finisher_.end_if_stopped(turn, job) || storage_.workflows().facts().holds_back(*job)) return;
-  if (job->expired(turn.wall)) return finisher_.expire(turn, job);
-  if (job->extras && finisher_.drop_if_key_lost(turn, job)) return;
+  if (!sender_.may_start(turn, job)) return;
   Window* window = choose_window(lane, lenders, *job);
   window != nullptr ? start(turn, run, job, lenders, *window) : waits_.set_borrower(run, job);
 }

@@ -35,10 +35,14 @@ Result<void> CallerOrder::open(const Snapshot& snapshot) {
   return each_row(snapshot, keys::space(keys::Space::kCallerOrder), read);
 }
 
-std::uint64_t CallerOrder::order_of(const NewJob& job) const {
-  const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);
-  const auto group = group_name(queue.shape.type, job.topic, job.extras->key);
+std::uint64_t order_of(const QueueTable& table, const std::string& topic, const JobExtras& extras) {
+  const QueueSpec& queue = table.of(topic, extras.queue);
+  const auto group = group_name(queue.shape.type, topic, extras.key);
   return group ? wire::cluster_hash((queue.name + ' ').append(*group)) : 0;
+}
+
+std::uint64_t CallerOrder::order_of(const NewJob& job) const {
+  return job::order_of(*queues_.table(), job.topic, *job.extras);
 }
 
 Result<void> CallerOrder::check(const call::AddLabel& label, const NewJob& job) const {

@@ -20,6 +20,9 @@
 
 namespace headrace::job {
 
+// A hash of a job's queue and key, or 0 if the job has no order.
+std::uint64_t order_of(const QueueTable& table, const std::string& topic, const JobExtras& extras);
+
 class CallerOrder final {
  public:
   explicit CallerOrder(Queues& queues) : queues_(queues) {}
@@ -32,7 +35,6 @@ class CallerOrder final {
   void on_new_job(Turn& turn, const call::AddLabel& label, const NewJob& job);
   // All jobs of this position exist, so that a repeat would create no job.
   void on_complete(Turn& turn, const call::AddLabel& label);
-  // A hash of the job's queue and key, or 0 if the job has no order.
   std::uint64_t order_of(const NewJob& job) const;
 
   void invariants() const;  // See core/base/invariant.h.
