@@ -27,8 +27,22 @@ DatabaseFiles list_files(const std::filesystem::path& database) {
   return files;
 }
 
+namespace {
+
+// The checksum of the first record. Empty if the log is missing.
+std::optional<Bytes> start_of_log(const std::filesystem::path& log) {
+  std::ifstream in(log, std::ios::binary);
+  if (!in) return {};
+  Bytes header(4, '\0');
+  in.read(header.data(), static_cast<std::streamsize>(header.size()));
+  return header.substr(0, static_cast<std::size_t>(in.gcount()));
+}
+
+}  // namespace
+
 void note_synced_log(const std::filesystem::path& log) {
-  std::ofstream(log.parent_path() / "SYNCED") << log.filename().string() << '\n';
+  std::ofstream(log.parent_path() / "SYNCED") << log.filename().string() << '\n'
+                                              << start_of_log(log).value_or("");
 }
 
 std::optional<std::filesystem::path> emptied_log(const std::filesystem::path& database,
@@ -36,10 +50,11 @@ std::optional<std::filesystem::path> emptied_log(const std::filesystem::path& da
   const auto note = read_file(database / "SYNCED").value_or(Bytes{});
   std::uint64_t number = 0;
   const auto* end = std::from_chars(note.data(), note.data() + note.size(), number).ptr;
-  if (BytesView(end, note.data() + note.size()) != ".log\n" || number < first) return {};
-  const auto log = database / note.substr(0, note.size() - 1);
-  std::error_code missing;
-  if (std::filesystem::file_size(log, missing) != 0) return {};
+  if (!BytesView(end, note.data() + note.size()).starts_with(".log\n") || number < first) return {};
+  const auto line_end = note.find('\n');
+  const auto log = database / note.substr(0, line_end);
+  const auto start = start_of_log(log);
+  if (!start || (!start->empty() && start->starts_with(note.substr(line_end + 1)))) return {};
   return log;
 }
 

@@ -18,9 +18,9 @@ struct DatabaseFiles {
 };
 DatabaseFiles list_files(const std::filesystem::path& database);  // Also works on an open one.
 
-// Notes in the file SYNCED that this log has a synced record. A lost note does no harm.
+// Notes in the file SYNCED how this log begins, once it has a synced record. A lost note does no harm.
 void note_synced_log(const std::filesystem::path& log);
-// The noted log, if it is empty now and its number is at least `first`. No crash can cause that.
+// The noted log, if its number is at least `first` and it has lost that start. No crash can cause that.
 std::optional<std::filesystem::path> emptied_log(const std::filesystem::path& database,
                                                  std::uint64_t first);
 

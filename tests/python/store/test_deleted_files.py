@@ -50,6 +50,18 @@ def test_a_log_that_was_rotated_after_a_crash_is_refused(tmp_path: Path) -> None
     assert "incomplete" in run("store", "backup", tmp_path / "copy", "--data", data, code=1).stderr
 
 
+@pytest.mark.parametrize("rest", ["", "\n"])
+def test_a_backup_after_a_log_was_emptied_is_whole_or_refused(tmp_path: Path, rest: str) -> None:
+    data, backup = tmp_path / "data", tmp_path / "backup"
+    with Daemon("--data", data) as daemon, headrace.connect(daemon.endpoint) as client:
+        client.jobs.add_many([{"topic": "work"}] * 10)
+        for log in data.glob("db/*.log"):
+            log.write_text(rest)
+        wait_for(lambda: run("store", "backup", backup, "--data", data, code=None).returncode == 0)
+    with headrace.Node(data=backup, beacon=False, moved=True) as node:
+        assert node.jobs.count() == 10
+
+
 def test_a_deleted_log_loses_no_job_even_in_a_crash(tmp_path: Path) -> None:
     with Daemon("--data", tmp_path) as daemon, headrace.connect(daemon.endpoint) as client:
         client.jobs.add_many([{"topic": "work"}] * 200)

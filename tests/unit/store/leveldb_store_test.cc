@@ -151,8 +151,10 @@ TEST_CASE("an emptied log loses nothing after a close, and is refused after a cr
   auto options = test::roomy();
   const bool closes = options.empty_log_at_close = GENERATE(true, false);
   REQUIRE(put(*test::open_store(directory.path(), options), "a", "1"));
+  // A write to a log that was emptied while it was open leaves zeros at the start.
+  const auto rest = GENERATE(Bytes(), Bytes("\n"), Bytes(40, '\0'));
   for (const auto& file : fs::directory_iterator(directory.path() / "db")) {
-    if (file.path().extension() == ".log") fs::resize_file(file.path(), 0);
+    if (file.path().extension() == ".log") std::ofstream(file.path()) << rest;
   }
   if (closes) {
     CHECK(rows(*test::open_store(directory.path())) == Rows{{"a", "1"}});
