@@ -80,6 +80,11 @@ Result<void> mark_unused_backup(const std::filesystem::path& backup) {
   return fail(Code::kStore, "cannot write " + mark.string() + ": " + error.message());
 }
 
+void unmark_unused_backup(const std::filesystem::path& data) {
+  std::error_code ignored;
+  std::filesystem::remove(data / kUnusedBackupFile, ignored);
+}
+
 bool is_unused_backup(const std::filesystem::path& data) {
   const auto mark = read_file(data / kUnusedBackupFile);
   return mark && mark == read_file(data / "db" / "CURRENT");

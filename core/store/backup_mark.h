@@ -35,5 +35,7 @@ class BackupMark final {
 // Call this after the last change to the backup's rows. Fails with kStore.
 Result<void> mark_unused_backup(const std::filesystem::path& backup);
 bool is_unused_backup(const std::filesystem::path& data);
+// The user has agreed to a start on this backup. If the mark stays, that start is refused.
+void unmark_unused_backup(const std::filesystem::path& data);
 
 }  // namespace headrace

@@ -15,6 +15,7 @@
 #include "core/call/fields.h"
 #include "core/store/backup_mark.h"
 #include "core/store/directory.h"
+#include "core/store/files.h"
 #include "nodes/storage/data_directory.h"
 #include "nodes/storage/stopped_store.h"
 #include "nodes/trust/private_file.h"
@@ -168,6 +169,35 @@ Result<void> check_replaces_no_store(const Setup& setup, bool is_relative) {
   return {};
 }
 
+// The other directory in which this store has last started, if that directory still has the store.
+std::optional<fs::path> original_of(const fs::path& data) {
+  const NodeId own = id_of_store(data);
+  const fs::path last = record_of(own).data;
+  std::error_code unknown;
+  if (last.empty() || !is_visible(last / "db") || fs::equivalent(last, data, unknown)) return {};
+  return id_of_store(last) == own ? std::optional(last) : std::nullopt;
+}
+
+// Each start of a store changes the numbers of its files.
+bool has_same_files(const fs::path& data, const fs::path& other) {
+  const auto are_alike = [](const auto& ours, const auto& theirs) {
+    return ours.first == theirs.first && ours.second.size == theirs.second.size;
+  };
+  const DatabaseFiles ours = list_files(data / "db"), theirs = list_files(other / "db");
+  return std::ranges::equal(ours.logs, theirs.logs, are_alike) &&
+         std::ranges::equal(ours.tables, theirs.tables, are_alike);
+}
+
+// A running original keeps its copy on hold. A stopped one cannot, and would be disabled for good.
+Result<void> check_has_no_stopped_original(const fs::path& data) {
+  const auto original = original_of(data);
+  if (!original || !DirectoryHold::share(*original) || has_same_files(data, *original)) return {};
+  return fail(needs_force(
+      printable(data.native()) + " is an outdated copy of the stopped store in " +
+      printable(original->native()) + ", which a start on the copy would disable, together with " +
+      "its newer jobs; start with that data directory, or pass --moved if the copy replaces it"));
+}
+
 }  // namespace
 
 Result<void> check_is_no_backup(const fs::path& data) {
@@ -185,6 +215,7 @@ Result<void> check_data_directory(const Setup& setup, bool is_relative) {
   // With `moved`, the caller says that this is a restore.
   if (!setup.options.moved) {
     if (auto good = check_is_no_backup(setup.options.data); !good) return good;
+    if (auto good = check_has_no_stopped_original(setup.options.data); !good) return good;
   }
   if (auto good = check_replaces_no_store(setup, is_relative); !good) return good;
   return check_takes_no_default_port(setup);
@@ -212,6 +243,12 @@ Error with_store_at_address(Error error, const Setup& setup) {
   return error;
 }
 
+void forget_data_directory(const fs::path& data) {
+  std::error_code ignored;
+  if (const NodeId id = id_of_store(data); fs::equivalent(record_of(id).data, data, ignored))
+    fs::remove(folder_of_records() / id.hex(), ignored);
+}
+
 void record_data_directory(const Setup& setup, std::uint16_t port) {
   if (setup.internal.set || setup.options.listen.empty()) return;
   const StartRecord record{setup.options.cluster,       setup.options.name, setup.listen.host, port,
@@ -222,6 +259,10 @@ void record_data_directory(const Setup& setup, std::uint16_t port) {
   const bool is_displaced =
       setup.listen.port == 0 && last.port == transport::kDefaultPort && last.data == record.data;
   if (last == record || is_displaced) return;
+  // This copy is on hold, and its running original must be able to start again.
+  if (const auto original = original_of(setup.options.data);
+      original && !setup.options.moved && !DirectoryHold::share(*original))
+    return;
   for (const fs::path& file : start_record_files()) {
     const StartRecord old = read_start_record(file);
     const fs::path data = old.data;

@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "nodes/daemon/node_file.h"
+#include "core/base/utf8.h"
 #include "nodes/storage/data_directory.h"
 
 namespace headrace::cli {
@@ -30,6 +30,27 @@ void declare_data(Options& options) {
       "Use the data directory of the daemon that runs with this configuration file.");
 }
 
+Result<void> check_data_of_file(const Options& options, const daemon::FileOption& option) {
+  namespace fs = std::filesystem;
+  if (option.name != "data" || option.values.size() != 1 || options.has("data")) return {};
+  std::error_code unknown;
+  const fs::path file = fs::absolute(options.text("config"), unknown), data = option.values.front();
+  const bool is_in_home = runtime::data_directory(data) != runtime::data_directory("." / data);
+  if (data.is_absolute() || is_in_home || fs::equivalent(file.parent_path(), ".", unknown))
+    return {};
+  const fs::path beside_file = (file.parent_path() / data).lexically_normal();
+  const bool has_other_store =
+      fs::exists(beside_file / "db", unknown) && !fs::equivalent(beside_file, data, unknown);
+  const bool has_other_file =
+      fs::exists(file.filename(), unknown) && !fs::equivalent(file, file.filename(), unknown);
+  if (!has_other_store && !has_other_file) return {};
+  return fail(Code::kInvalid,
+              option.where + "data starts at the working directory, and so means " +
+                  printable(runtime::data_directory(data).native()) + ", but the file may mean " +
+                  printable(beside_file.native()) +
+                  "; write an absolute path, or run the command in the folder of the file");
+}
+
 Result<std::filesystem::path> stored_data_of(const Options& options) {
   if (options.has("config") && !options.has("data")) {
     const auto file = daemon::read_node_file(options.text("config"));
@@ -39,7 +60,9 @@ Result<std::filesystem::path> stored_data_of(const Options& options) {
       if (option.values.size() != 1 || option.values.front().empty() || option.flag) {
         return fail(Code::kInvalid, option.where + "data must be the path of one directory");
       }
-      return runtime::data_directory(option.values.front());
+      return check_data_of_file(options, option).map([&] {
+        return runtime::data_directory(option.values.front());
+      });
     }
   }
   if (!options.has("data") && !options.has("config") && options.names_node()) {

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "nodes/daemon/node_file.h"
 #include "tools/cli/options.h"
 
 namespace headrace::cli {
@@ -17,5 +18,8 @@ Result<std::filesystem::path> data_of(const Options& options);
 void declare_data(Options& options);
 // The directory from --data or the --config file, or the default, with `~` expanded. kInvalid.
 Result<std::filesystem::path> stored_data_of(const Options& options);
+
+// Fails if this key of --config is a relative `data` that may lead to another installation's store.
+Result<void> check_data_of_file(const Options& options, const daemon::FileOption& option);
 
 }  // namespace headrace::cli

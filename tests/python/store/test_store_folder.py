@@ -139,3 +139,37 @@ def test_a_worker_needs_yes_to_start_on_a_backup(tmp_path: Path) -> None:
     assert refused.returncode != 0 and "is a backup" in refused.stderr
     assert "Traceback" not in refused.stderr
     run(*worker, "--burst", "--processes=1", "--yes", timeout=60, **options)
+
+
+def test_a_restore_drill_does_not_disable_the_original(tmp_path: Path) -> None:
+    data, backup, drill = (tmp_path / name for name in ("data", "backup", "drill"))
+
+    def refusal(folder: Path) -> str:
+        return complaint("node", "--data", folder, "--listen", reserved_endpoint(), code=1)
+
+    with Daemon("--data", data):
+        run("store", "backup", backup, "--data", data)
+        run("store", "restore", backup, "--data", drill)
+        with Daemon("--data", drill):
+            pass
+    assert f"copy of the stopped store in {data}" in refusal(drill)
+    with Daemon("--data", data):
+        pass
+    with Daemon("--data", drill, "--moved"):
+        pass
+    assert f"copy of the stopped store in {drill}" in refusal(data)
+
+
+@pytest.mark.parametrize("rival", ["staging/data/db", "production/node.toml"])
+def test_a_relative_path_in_a_file_does_not_lead_to_another_store(
+    tmp_path: Path, rival: str
+) -> None:
+    production, config = tmp_path / "production", tmp_path / "staging" / "node.toml"
+    headrace.Node(data=production / "data").close()
+    config.parent.mkdir()
+    config.write_text('data = "data"')
+    run("store", "backup", tmp_path / "first", "--config", config, cwd=production)
+    (tmp_path / rival).mkdir(parents=True)
+    for command in (["node"], ["store", "backup", tmp_path / "second"]):
+        refused = run(*command, "--config", config, cwd=production, code=None)
+        assert refused.returncode != 0 and "write an absolute path" in refused.stderr

@@ -82,6 +82,7 @@ def test_a_start_on_a_backup_needs_an_answer_or_an_option(tmp_path: Path) -> Non
         reply_at_terminal("n", *command, "--data", backup, code=1, streams=["stdin", "stdout"])
     refused = complaint("node", *LOOPBACK, "--data", backup, code=2)
     assert "is a backup" in refused and "--yes" in refused
+    assert "is a backup" in complaint("node", "--check", *LOOPBACK, "--data", backup, code=2)
     with pytest.raises(headrace.Invalid, match="is a backup.*force"):
         headrace.Node(data=backup)
     assert contents(backup) == before

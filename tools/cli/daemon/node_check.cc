@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "core/base/utf8.h"
+#include "nodes/runtime/start_checks.h"
 #include "tools/cli/daemon/reload_client.h"
 #include "tools/cli/reach.h"
 
@@ -22,7 +23,7 @@ struct CheckFindings {
   daemon::ReloadReport reload{};
 };
 
-Result<void> check_data_directory(const std::filesystem::path& data) {
+Result<void> check_is_writable(const std::filesystem::path& data) {
   std::error_code unknown;
   auto existing = data;
   while (!std::filesystem::exists(existing, unknown) && existing.has_relative_path())
@@ -33,6 +34,15 @@ Result<void> check_data_directory(const std::filesystem::path& data) {
   if (::access(existing.c_str(), W_OK | X_OK) == 0) return {};
   return fail(Code::kStore, refusal + "this user cannot write to " + printable(existing.native()) +
                                 "; run the check as the daemon's user, or change `data`");
+}
+
+Result<void> check_is_right_store(const NodePlan& plan) {
+  NodeOptions node = plan.node;
+  // Such a store takes another port if the default port belongs to a stopped store.
+  if (plan.any_port && runtime::last_ran_at_other_port(plan.data)) node.listen.clear();
+  const auto setup = runtime::make_setup(std::move(node), {});
+  if (!setup) return fail(setup.error());
+  return runtime::check_data_directory(*setup, plan.node.data.is_relative());
 }
 
 // Returns 0, or the errno with which listening would fail. The socket never accepts a connection.
@@ -90,7 +100,8 @@ Result<CheckFindings> examine_plan(const NodePlan& plan) {
   CheckFindings findings{std::move(*warnings)};
   for (const auto& warning : plan.warnings) findings.warnings.push_back(warning);
   for (const auto& note : plan.doubtful_options) findings.warnings.push_back(note.text);
-  if (const auto usable = check_data_directory(plan.data); !usable) return fail(usable.error());
+  if (const auto usable = check_is_writable(plan.data); !usable) return fail(usable.error());
+  if (const auto right = check_is_right_store(plan); !right) return fail(right.error());
   const int error = errno_of_binding(plan.listen);
   if (error == EADDRINUSE) {
     if (const auto asked = preview_reload(plan, findings); !asked) return fail(asked.error());

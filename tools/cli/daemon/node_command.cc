@@ -1,4 +1,5 @@
 // `headrace node`: a daemon.
+#include "core/store/backup_mark.h"
 #include "nodes/runtime/start_checks.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/confirmation.h"
@@ -32,7 +33,7 @@ int run_node(const Arguments& arguments) {
   if (const auto good = runtime::check_is_no_backup(plan->data);
       !good && !plan->node.moved && !plan->node.force) {
     if (const auto code = confirm_harm(options, good.error(), "start on this backup")) return *code;
-    plan->node.force = true;
+    unmark_unused_backup(plan->data);
   }
   transport::raise_file_limit();  // for its peers and clients
   if (options.has("retire")) return retire(std::move(*plan), options);

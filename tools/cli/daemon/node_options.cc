@@ -127,6 +127,7 @@ Result<daemon::NodeFile> read_config(Options& options) {
   auto file = daemon::read_node_file(options.text("config"));
   if (!file) return fail(file.error());
   for (const auto& option : file->options) {
+    if (const auto clear = check_data_of_file(options, option); !clear) return fail(clear.error());
     if (const auto set = set_from_file(options, option); !set) return fail(set.error());
   }
   return file;

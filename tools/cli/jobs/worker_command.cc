@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/store/backup_mark.h"
 #include "nodes/runtime/start_checks.h"
 #include "nodes/storage/data_directory.h"
 #include "tools/cli/commands.h"
@@ -89,14 +90,13 @@ int run_worker(const Arguments& arguments) {
     show_help(worker_manual_page());
     return kDone;
   }
-  Arguments passed = arguments;
   // Without an answer from a terminal, the worker's node refuses the backup.
   const auto is_yes = [](const std::string& word) { return word == "--yes" || word == "-y"; };
   if (const auto data = data_of_worker(arguments);
       !data.empty() && can_ask() && std::ranges::none_of(arguments, is_yes)) {
     if (const auto good = runtime::check_is_no_backup(data); !good) {
       if (const auto code = ask_about_harm(good.error(), "start on this backup")) return *code;
-      passed.emplace_back("--yes");
+      unmark_unused_backup(data);
     }
   }
   std::string tried;
@@ -107,7 +107,7 @@ int run_worker(const Arguments& arguments) {
       tried += (tried.empty() ? "" : ", ") + python;
       continue;
     }
-    return execute({python, "-m", "headrace", "worker"}, passed);
+    return execute({python, "-m", "headrace", "worker"}, arguments);
   }
   return failure({Code::kNotFound,
                   "the worker needs the Python package headrace, but " +

@@ -8,6 +8,7 @@
 #include "core/store/meta.h"
 #include "core/store/quarantine.h"
 #include "core/store/repair.h"
+#include "nodes/runtime/start_checks.h"
 #include "nodes/storage/data_directory.h"
 #include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
@@ -278,6 +279,7 @@ int run_store_repair(const Arguments& arguments) {
     return repair_replica(data, copy).map([&](const auto& found) { replica = found; });
   });
   if (!done) return ended(options, done.error());
+  runtime::forget_data_directory(data);
   if (!same_node) done->before.files.damage.emplace_back(kNoIdentity);
   if (options.json()) {
     const Json counts{{"unfinished", jobs.unfinished},

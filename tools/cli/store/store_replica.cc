@@ -85,7 +85,7 @@ Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& d
                 .empty();
   };
   const bool lacks_replica = !made && (damage || damaged_row || has_damaged_files());
-  if ((lacks_replica || damaged_row) && !accepts_damage) {
+  if ((lacks_replica || damaged_row || damage) && !accepts_damage) {
     return fail(Code::kStore,
                 "no backup was made, because this host's replica is damaged; back up another host "
                 "of the set, or pass --yes to accept a backup that can lack the set's jobs");
