@@ -92,6 +92,12 @@ Result<void> check_queue_removal(const Line& ask, const std::string& name) {
   const job::QueueSpec spec = spec_from(queue);
   const auto unseen = jobs_at_offline_owners(*report, name);
   const auto waiting = queue.figures.queued + queue.figures.delayed + unseen;
+  if (waiting > 0 && spec.suspended) {
+    return fail(needs_force("cannot remove the suspended queue " + name + ", because " +
+                            count_of(waiting, "waiting job") +
+                            " would start in other queues; first run `headrace queue resume " +
+                            name + "` or `headrace queue purge " + name + "`"));
+  }
   if (waiting == 0 || !keeps_key_order(spec)) return {};
   if (unseen == 0) {
     const auto all = list_queues(owners_behind(ask));

@@ -9,7 +9,8 @@
 
 namespace headrace::control {
 
-// Fails with needs_force() if waiting jobs would lose their order in the queues that then get them.
+// Fails with needs_force() if waiting jobs would lose their order or their suspension in the queues
+// that then get them.
 Result<void> check_queue_removal(const Line& ask, const std::string& name);
 
 // Fails with Reason::kNeedsForce if the home answers, and the target of an unfinished move too, so that

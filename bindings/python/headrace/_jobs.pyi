@@ -501,7 +501,8 @@ class Queue:
     def remove(self, timeout: Seconds = 30.0, *, force: bool = False) -> None:
         """Removes the queue, whose jobs move to the queues that then match their topics.
 
-        Raises `Invalid` if waiting jobs would lose their order there, unless you pass `force`.
+        Raises `Invalid` if waiting jobs would lose their order or suspension there, unless you
+        pass `force`.
         """
 
 class Queues:

@@ -31,7 +31,7 @@ class Queues {
   Result<ParamSet> declare(std::string name, ParamSet options, bool replace = false,
                            Millis timeout = Millis{30000});
   // Removes the queue. Its jobs continue in the queues that then match their topics.
-  // kInvalid: waiting jobs would lose their order there. `force` accepts that.
+  // kInvalid: waiting jobs would lose their order or suspension there. `force` accepts that.
   Result<void> remove(const std::string& name, Millis timeout = Millis{30000});
   Result<void> remove(const std::string& name, bool force, Millis timeout = Millis{30000});
 

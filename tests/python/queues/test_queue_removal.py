@@ -56,6 +56,17 @@ def test_a_key_must_not_be_split_between_two_queues(node: headrace.Node) -> None
         node.queues["work"].remove()
 
 
+def test_a_removal_does_not_start_suspended_jobs(node: headrace.Node) -> None:
+    queue = node.queues["work"]
+    queue.set(topics="work.>")
+    queue.suspend()
+    node.jobs.add("work.a")
+    with pytest.raises(headrace.Invalid, match="1 waiting job would start.*force"):
+        queue.remove()
+    queue.resume()
+    queue.remove()
+
+
 def test_an_empty_queue_needs_no_force(node: headrace.Node) -> None:
     node.queues["work"].set(topics="work.>", type="ordered")
     node.jobs.add("work.a")
@@ -67,6 +78,7 @@ def test_the_command_asks_or_needs_yes(node: headrace.Node) -> None:
     node.queues["work"].set(topics="work.>", type="ordered")
     node.jobs.add("work.a", delay="1h")
     assert "--yes" in say(node, "queue remove work", code=2).stderr
+    assert "queue remove work" in say(node, "settings remove $queue.work", code=2).stderr
     assert "order" in reply_at_terminal("n", "queue", "remove", "work", *at(node), code=1)
     assert "work" in list(node.queues)
     reply_at_terminal("y", "queue", "remove", "work", *at(node), code=0)

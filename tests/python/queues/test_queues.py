@@ -293,7 +293,7 @@ def test_waiting_jobs_enter_a_new_queue_and_go_on_when_it_is_removed(node):
     node.consume("work.>", nothing)
     settle(node)
     assert queue.info().queued == 4
-    queue.remove()
+    queue.remove(force=True)
     results(jobs)
 
 

@@ -1,6 +1,7 @@
 // `headrace settings`: shared records, through a running node.
 #include <iostream>
 
+#include "core/queue/queue_table.h"
 #include "core/settings/settings_table.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/inputs.h"
@@ -108,6 +109,10 @@ int run_remove(const Arguments& arguments) {
   if (const auto code = options.parse(arguments)) return *code;
   const auto name = options.text("name");
   if (const auto good = check_setting_name(name); !good) return options.wrong(good.error().message);
+  // That command protects the waiting jobs.
+  if (name.starts_with(job::kQueueRecords))
+    return options.wrong("this setting is a queue; run `headrace queue remove " +
+                         name.substr(job::kQueueRecords.size()) + '`');
   auto client = reach(options);
   if (!client) return ended(options, client.error());
   if (const auto gone = client->remove_setting(name); !gone) return ended(options, gone.error());

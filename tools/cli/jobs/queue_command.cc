@@ -332,11 +332,11 @@ int run_queue_remove(const Arguments& arguments) {
   Options options(
       "queue remove", "NAME [OPTION...]",
       "Remove a queue. Its unfinished jobs continue in the queues that then match their topics. "
-      "If waiting jobs would lose their order there, the command asks at a terminal, and otherwise "
-      "needs --yes.");
+      "If waiting jobs would lose their order or suspension there, the command asks at a terminal, "
+      "and otherwise needs --yes.");
   options.example("headrace queue remove render");
   options.positional("name");
-  options.add()("yes,y", "Remove the queue although its waiting jobs lose their order.");
+  options.add()("yes,y", "Remove the queue although its jobs lose their order or suspension.");
   return with_queues(options, arguments, [&](Queues& queues) {
     const auto name = options.text("name");
     auto removed = queues.remove(name, options.has("yes"));
