@@ -221,7 +221,12 @@ class TroubleFinder final : Finder {
     } else if (node.silent) {
       report_silent(member);
     }
-    if (member.state == "duplicate") {
+    if (member.state == "duplicate" && !node.outbox.held) {
+      add("node.duplicate", kCritical, name,
+          "A copy of the data directory of " + name + " is running too. " + name +
+              " goes on working, but the copy can replace it while it is offline. Stop the copy.",
+          {{"To read where the copy runs, on that host", "journalctl -u headrace"}});
+    } else if (member.state == "duplicate") {
       add("node.held", kCritical, name,
           name + " starts no jobs, because another copy of its data directory is running, or has " +
               "replaced this copy. Only one copy may run.",

@@ -226,9 +226,10 @@ TEST_CASE("A held or duplicate node is critical, and comes before the warnings")
   SurveyedNode& anvil = add_owner(survey, "anvil");
   anvil.outbox.held = true;
   CHECK(codes_of(survey) == "node.held disk.low ");
-  anvil.outbox.held = false;
   anvil.member.state = "duplicate";
   CHECK(codes_of(survey) == "node.held disk.low ");
+  anvil.outbox.held = false;  // The original, which goes on running jobs.
+  CHECK(codes_of(survey) == "node.duplicate disk.low ");
 }
 
 TEST_CASE("An offline owner is only a warning if it is known to have no jobs") {
