@@ -76,4 +76,18 @@ std::optional<JobProgress> parse_progress_line(std::string_view line) {
   return JobProgress{*done, *total};
 }
 
+// An argument with spaces, or after an option such as -c or -ec, may be a script for an interpreter.
+Result<void> check_variables_are_expanded(const std::vector<std::string>& command) {
+  for (const std::string& word : command) {
+    if (word.starts_with('-') && !word.starts_with("--") && word.ends_with('c')) break;
+    const bool has_variable = word.find("$HEADRACE_") != std::string::npos ||
+                              word.find("${HEADRACE_") != std::string::npos;
+    if (!has_variable || word.find_first_of(" \t\n") != std::string::npos) continue;
+    return fail(Code::kInvalid, "the command would get " + shown(word) +
+                                    " as written, because it starts without a shell; to expand "
+                                    "variables, or to pass this text in quotes, use sh -c '...'");
+  }
+  return {};
+}
+
 }  // namespace headrace::daemon

@@ -58,12 +58,12 @@ void Daemon::load(const Snapshot& store) {
 }
 
 Result<void> Daemon::start(Node& node, const std::vector<Declared>& declared) {
+  if (auto room = check_room(declared); !room) return room;
   node_ = &node;
   for (auto& entry : entries_) {
     if (auto opened = open(entry); !opened) set_aside(entry, opened.error());
   }
   for (const auto& one : declared) {
-    if (!has_room(entries_.size(), one)) continue;
     auto made = prepare(one);
     if (!made) return fail(made.error());
     entries_.push_back(declare(std::move(*made)));

@@ -115,7 +115,7 @@ class Daemon final {
   void warn_if_unattended(const std::string& durable) const;
   Result<void> open(Entry& entry);
   void set_aside(Entry& entry, const Error& error);
-  bool has_room(std::size_t registrations, const Declared& another) const;
+  Result<void> check_room(const std::vector<Declared>& declared) const;
   struct Declaration {
     Entry entry;
     Result<Prepared> prepared;  // or why it can't begin yet

@@ -33,12 +33,15 @@ Result<void> check_registration(const Declared& declared, const DaemonOptions& o
   return fail(made->prepared.error().code, declared.where + made->prepared.error().message);
 }
 
-bool Daemon::has_room(std::size_t registrations, const Declared& another) const {
-  if (registrations < limits::kKeptRegistrations) return true;
-  options_.note(LogCode::warning("daemon.registration_limit"),
-                another.where + "registration skipped: the daemon has reached its limit with " +
-                    std::to_string(registrations) + " registrations");
-  return false;
+Result<void> Daemon::check_room(const std::vector<Declared>& declared) const {
+  const auto added = static_cast<std::size_t>(
+      std::ranges::count_if(entries_, [](const Entry& entry) { return entry.number != 0; }));
+  if (declared.empty() || added + declared.size() <= limits::kKeptRegistrations) return {};
+  return fail(Code::kFull, "the daemon would have " + std::to_string(added + declared.size()) +
+                               " registrations, of which " + std::to_string(declared.size()) +
+                               " are from its file and options; the limit is " +
+                               std::to_string(limits::kKeptRegistrations) +
+                               ", so divide them among several daemons");
 }
 
 // A transient error is no reason to refuse the file.
@@ -82,25 +85,23 @@ Result<void> Daemon::replace_declared(const std::vector<Declared>& declared) {
     return found;
   };
 
-  auto registrations = entries_.size() - before.size();
+  const auto refuse = [this](const Error& error) {
+    const auto why =
+        printable(without_secrets(error.message)) + "; all registrations stay as they were";
+    options_.note(LogCode::warning("daemon.registrations_unchanged"), why);
+    return fail(error.code, why);
+  };
+  if (const auto room = check_room(declared); !room) return refuse(room.error());
   std::set<const Entry*> go_on;
   std::vector<Declaration> fresh;
   for (const auto& one : declared) {
     if (const auto* same = take(are_alike, text_of(one))) {
       go_on.insert(same);
-      ++registrations;
       continue;
     }
-    if (!has_room(registrations, one)) continue;
     auto made = prepare(one);
-    if (!made) {
-      const auto why = printable(without_secrets(made.error().message)) +
-                       "; all registrations stay as they were";
-      options_.note(LogCode::warning("daemon.registrations_unchanged"), why);
-      return fail(made.error().code, why);
-    }
+    if (!made) return refuse(made.error());
     fresh.push_back(std::move(*made));
-    ++registrations;
   }
 
   std::vector<Entry*> replaced;

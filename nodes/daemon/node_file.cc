@@ -41,6 +41,7 @@
 #include "core/base/words.h"
 #include "core/queue/queue_spec.h"
 #include "nodes/daemon/actions/action_table.h"
+#include "nodes/daemon/command_syntax.h"
 #include "nodes/daemon/event_json.h"
 #include "nodes/daemon/node_file_limits.h"
 #include "nodes/daemon/schedule_keys.h"
@@ -148,6 +149,10 @@ Result<Declared> registration(const toml::table& table, const Places& places, bo
     if (key == "headers") key = "header";
     auto text = setting_text(key, *node);
     if (!text) return wrong(where, written->str(), "give a string, a number, true or false");
+    if (key == "command" && node->is_array()) {
+      const auto good = check_variables_are_expanded(*items_of(*node, nullptr));
+      if (!good) return fail(Code::kInvalid, where + without_secrets(good.error().message));
+    }
     if (key == "topic") {
       declared.topic = std::move(*text);
       const auto good = TopicPattern::parse(declared.topic);

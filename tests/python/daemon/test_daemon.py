@@ -48,6 +48,21 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
 
+def test_a_file_with_too_many_registrations_is_refused(tmp_path: pathlib.Path) -> None:
+    config, data = tmp_path / "node.toml", tmp_path / "data"
+    too_many = "".join(table(f"topic{n}", action="null") for n in range(257))
+    config.write_text(table("stays", action="null"))
+    with Daemon("--config", str(config), "--data", str(data)) as node:
+        config.write_text(too_many)
+        node.send_signal(signal.SIGHUP)
+        assert "the limit is 256" in node.stderr.line_with("stay as they were")
+        assert topics(node) == {"stays": 0}
+    with Process(
+        [PROGRAM, "node", "--config", config, "--data", data, "--listen", ANY_PORT]
+    ) as again:
+        assert again.wait() != 0 and "the limit is 256" in again.log()
+
+
 def test_a_daemon_without_a_file_outlives_a_hang_up(tmp_path: pathlib.Path) -> None:
     with Daemon("--data", str(tmp_path)) as node:
         node.send_signal(signal.SIGHUP)

@@ -83,6 +83,7 @@ SCHEDULE = '[[schedule]]\nname = "a"\n'
         (REGISTER + 'action = "webhook"\nurl = "127.0.0.1:1/h"', "begin with http://"),
         ((REGISTER + 'action = "null"\ndurable = "x"\n') * 2, "durable name"),
         ('[[consume]]\ntopic = "a"\ncommand = "true"\ntimeout = 5', "time_limit"),
+        ('[[consume]]\ntopic = "a"\ncommand = ["touch", "$HEADRACE_ID"]', "without a shell"),
         ("[queue.a]\npriority = 4\nconcurrency = -1", "concurrency"),
         (SCHEDULE + 'timezone = "UTC"', "write tz"),
         (SCHEDULE + 'cron = "0 3 * * *"', "write when"),

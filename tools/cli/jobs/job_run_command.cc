@@ -10,6 +10,7 @@
 #include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
 #include "nodes/client/store_list.h"
+#include "nodes/daemon/command_syntax.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
@@ -62,21 +63,6 @@ void declare_run(Options& options) {
   options.example(
       "headrace job run render.frame --retry-on 1 -- sh -c 'blender -b shot.blend -f "
       "\"$HEADRACE_PARAM_frame\" >&2'");
-}
-
-// An argument with spaces, or after an option such as -c or -ec, may be a script for an interpreter.
-Result<void> check_variables_are_expanded(const Arguments& command) {
-  for (const std::string& word : command) {
-    if (word.starts_with('-') && !word.starts_with("--") && word.ends_with('c')) break;
-    const bool has_variable = word.find("$HEADRACE_") != std::string::npos ||
-                              word.find("${HEADRACE_") != std::string::npos;
-    if (!has_variable || word.find_first_of(" \t\n") != std::string::npos) continue;
-    return fail(Code::kInvalid,
-                "the command would get " + shown(word) +
-                    " as written, because the worker starts it without a shell; to expand "
-                    "variables, or to pass this text in quotes, use sh -c '...'");
-  }
-  return {};
 }
 
 WallTime run_clock() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
@@ -256,7 +242,7 @@ int run_job_run(const Arguments& arguments) {
   declare_run(options);
   if (const auto code = options.parse(arguments)) return *code;
   if (!options.has("command")) return options.wrong("COMMAND is missing");
-  if (const auto good = check_variables_are_expanded(options.all("command")); !good)
+  if (const auto good = daemon::check_variables_are_expanded(options.all("command")); !good)
     return options.wrong(good.error().message);
   const auto parallel = options.number("parallel", 1, limits::kParallel);
   if (!parallel) return options.wrong(parallel.error().message);
