@@ -275,6 +275,23 @@ def run_that_hangs_at_the_limit_of_its_worker(farm):
     return anvil, lambda _: unlocked.set()
 
 
+def suspended_queue_that_drops_jobs(farm):
+    anvil, over = farm.ready_daemon("anvil"), threading.Event()
+    farm.run("queue set camera topics=frame max_length=1 overflow=drop_oldest")
+    farm.run("queue suspend camera")
+    node = farm.worker(lambda _: None)
+
+    def add():
+        while not over.wait(1):
+            node.jobs.add("frame")
+
+    thread = threading.Thread(target=add)
+    thread.start()
+    farm.callback(thread.join)
+    farm.callback(over.set)
+    return anvil, lambda troubles: apply(troubles["work.discarded"], 1)
+
+
 class Stall(NamedTuple):
     cause: Callable
     troubles: tuple[str, ...]
@@ -316,6 +333,7 @@ STALLS = [
         "QueueStalled",
         named_within=300,
     ),
+    Stall(suspended_queue_that_drops_jobs, ("work.discarded",), "WorkDiscarded"),
     Stall(
         forgotten_host, ("host.forgotten",), "HostStalled", is_ready=False, is_logged_at_once=True
     ),

@@ -92,9 +92,8 @@ bool ScheduleLedger::was_known_elsewhere(MachineNumber at, const Time& time) con
 bool ScheduleLedger::was_put_off(MachineNumber at, const Time& time) const {
   const auto marks = sites_[at].through.find(time.plan->name);
   return marks != sites_[at].through.end() &&
-         std::ranges::any_of(marks->second, [&](const auto& one) {
-           return one.second.gaps.contains(time.due) || one.second.through > time.due;
-         });
+         std::ranges::any_of(marks->second,
+                             [&](const auto& one) { return one.second.gaps.contains(time.due); });
 }
 
 // Membership needs some time to heal after a partition or a pause.
