@@ -26,7 +26,7 @@ bool is_lost_with_container(fs::path directory) {
   return about.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
-// Tests keep their stores in the directory for temporary files.
+// Nobody expects a store in the directory for temporary files to last, as in the tests of a project.
 bool is_temporary(const fs::path& directory) {
   std::error_code unknown;
   const auto temporary = fs::temp_directory_path(unknown);

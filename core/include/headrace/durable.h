@@ -44,8 +44,6 @@ struct Stored {
   bool routed = true;
   // True if the ID was already known, so nothing was stored. `destinations` is the current count.
   bool repeated = false;
-  // Always false. A different topic, parameters or payload under a chosen ID fail with kInvalid.
-  bool differs = false;
 };
 
 // The result of Transaction::commit(). Each list is in the order in which you added the items.

@@ -83,7 +83,8 @@ int run_change(const Arguments& arguments, const ChangeCommand& change) {
       change.retries() && options.has("everywhere") && !options.has("id") && !narrows(options);
   if (options.has("id") == narrows(options) && !all_failed)
     return options.wrong(
-        std::string("give either job ids or filter options, but not both; ") +
+        std::string("give either job ids or filter options") +
+        (options.has("id") ? ", but not both; " : "; ") +
         (change.retries() ? "--failed selects all failed jobs" : "--topic '*' matches all jobs"));
   for (const auto& text : options.all("id")) {
     if (const auto good = check_id_part(text); !good) return options.wrong(good.error().message);

@@ -1,11 +1,10 @@
 #include "tools/cli/security/authority_options.h"
 
-#include <unistd.h>
-
 #include <iostream>
 
 #include "core/base/utf8.h"
 #include "nodes/trust/credential_files.h"
+#include "tools/cli/confirmation.h"
 #include "tools/cli/security/authority_folder.h"
 #include "tools/cli/security/new_credential.h"
 #include "tools/cli/security/passphrase.h"
@@ -170,9 +169,7 @@ Result<std::string> passphrase_for_new_authority(const Options& options, bool is
   if (!is_needed && !options.has("protect") && !options.has("passphrase-file")) {
     const auto may_be_plain = runtime::allows_plain_authority();
     if (!may_be_plain) return fail(may_be_plain.error());
-    // This is false for a script's input, and for a background job, which must not read.
-    const bool is_at_terminal = ::tcgetpgrp(STDIN_FILENO) == ::getpgrp();
-    if (*may_be_plain || !is_at_terminal) return "";
+    if (*may_be_plain || !can_ask()) return "";
     std::cerr << "Choose a passphrase for the cluster's signing key, so that jobs cannot use it.\n";
   }
   return read_new_passphrase(options.text_or_empty("passphrase-file"), "passphrase-file");
