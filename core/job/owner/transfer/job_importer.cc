@@ -178,7 +178,10 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
   UniqueKeys& keys = storage_.unique_keys();
   for (const auto& key : transfer.label.keys) {
     const auto here = keys.find(key.name, turn);
-    if (here && (!of_home || (here->id == key.holder && here->outlasts_window))) {
+    // A job that only awaits the receipt of its transfer would take its key along.
+    const bool has_job = here && here->id == key.holder && here->outlasts_window &&
+                         !waiting_.outgoing().contains(here->number);
+    if (here && (!of_home || has_job)) {
       if (key.is_asked_for) keys.mark_as_asked_for(turn, key.name);
       continue;
     }
