@@ -37,7 +37,10 @@ void WindowSender::on_state(const wire::WindowState& state, std::vector<std::uin
     behind_ = 0;
   }
   // Such counts are of an earlier sender. The next announcement makes the receiver open a new session.
-  if (state.passed > sent() || state.burned > burned_) return;
+  if (state.passed > sent() || state.burned > burned_) {
+    announce_due_ |= state.echo;
+    return;
+  }
   const auto most = used_ + limits::kHighWaterMark;
   limit_ = std::max(limit_, std::min(state.limit, most));
   if (state.passed > passed_) {

@@ -214,6 +214,16 @@ TEST_CASE("numbers that no honest receiver states are not believed") {
   CHECK(ready.sender.want() == limits::kHighWaterMark);
 }
 
+TEST_CASE("a sender without work answers a receiver that still counts for an earlier sender") {
+  WindowSender sender(3);
+  auto heard = state(1, 75, 1);
+  heard.echo = true;
+  hear(sender, heard);
+  const auto announce = sender.collect().announce;
+  REQUIRE(announce);
+  CHECK(announce->sent() == 0);
+}
+
 TEST_CASE("what was taken back from a receiver that lists it is named, until it lists none") {
   Ready ready(8);
   auto& sender = ready.sender;
