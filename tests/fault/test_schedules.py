@@ -258,6 +258,9 @@ class Year:
         for moment in sorted(due):
             self.show(moment - 30_000)
             firing.do("schedules.list(30)")
+            if self.away:  # A node that has been absent at the time would wait for the home.
+                self.show(moment - 3_000)
+                firing.do("schedules.list(30)")
             self.show(moment)
             for name in due[moment]:
                 self.wanted[name].append(moment)

@@ -224,6 +224,9 @@ Bundle& DurablePrograms::make_bundle(MachineNumber caller, std::uint64_t events,
     if (is_stray) plan.event.topic = kStrayTopics[random.below(kStrayTopics.size())];
     if (!is_stray && random.chance(0.1))
       plan.event.require = random.chance(0.1) ? kStaying + kFickle + 1 : 1;
+    // Only such an event is lost if its store routes it without knowing the registrations.
+    if (!is_stray && !plan.event.require && bundle.at_latecomer && serial % 2 == 0)
+      plan.event.require = 0;
     if (random.chance(0.08)) plan.fails = 1 + static_cast<unsigned>(random.below(4));
     plan.poison = random.chance(0.001);
     plan_.events.push_back(std::move(plan));
