@@ -143,18 +143,19 @@ TEST_CASE("A job that is added during a move does not take the unique key of a j
 TEST_CASE("A new home keeps the key of a job whose transfer is acknowledged only after the move") {
   TravelWorld w;
   w.share();
-  w.loses = [&](BytesView message) {
-    return kind_of(message) == wire::Kind::kStreamAck && w.seen.back().first == w.owner.id();
+  w.loses = [&, has_arrived = false](BytesView message) mutable {
+    has_arrived |= w.unfinished(w.owner) == 1;
+    return has_arrived && kind_of(message) == wire::Kind::kStreamAck &&
+           w.seen.back().first == w.other.id();
   };
   const auto job = unique_job(UniqueUntil::kDone, std::chrono::hours{24});
   const auto first = w.add_at(w.other, job);
   REQUIRE(w.until([&] { return w.unfinished(w.owner) == 1; }));
   const call::ChangeJobs stop{{}, call::ChangeJobs::How::kStop, {w.info(first).number}};
   REQUIRE(w.call_at(w.owner, stop).value().count == 1);
-  w.begin_move(w.owner, w.other);
-  w.advance(Millis{500});
+  w.move(w.owner, w.other);
   w.loses = {};
-  REQUIRE(w.until([&] { return w.is_home(w.other) && w.unfinished(w.other) == 0; }));
+  REQUIRE(w.until([&] { return w.unfinished(w.other) == 0; }));
   CHECK(w.add_at(w.other, job) == first);
 }
 
