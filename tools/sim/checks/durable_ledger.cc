@@ -257,7 +257,7 @@ void DurableLedger::check_leaving(const Place& place, const outbox::Head& now, s
   std::uint64_t through = 0, droppable = 0;
   for (auto i = was.done; i < now.done; ++i) {
     const LineHistory::Row& row = place.line.rows[i];
-    const auto age = clock_.now() - bundle_of(row.event).born;
+    const auto age = std::chrono::floor<Millis>(clock_.now() - bundle_of(row.event).born);
     if ((by_hand && i < now.drop_to) || age >= place.to->record.options.expires) ++droppable;
     if (row.handled && !row.dead) ++through;
   }
