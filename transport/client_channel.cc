@@ -125,7 +125,7 @@ class ClientChannel::Impl {
   std::optional<CertificateClient> exchange_;
   std::optional<Listener> listener_;  // as the latest certificate exchange has found it
   const pid_t pid_ = getpid();
-  zmq::context_t context_{1};
+  zmq::context_t context_ = make_context(1);
   std::array<LaneDealer, 2> dealers_{
       {{{}, RedialWatch(Lane::kControl), {}}, {{}, RedialWatch(Lane::kData), {}}}};
   std::optional<Endpoint> at_;  // what is dialled: a number

@@ -135,6 +135,13 @@ int queue_limit(wire::Lane lane) {
   return lane == wire::Lane::kControl ? limits::kControlFrames : limits::kDataFrames;
 }
 
+// libzmq starts OpenPGM with the first context and shuts it down with the last one, and neither step
+// is thread-safe. So one context, which has no socket and no thread, is never closed.
+zmq::context_t make_context(int io_threads, int max_sockets) {
+  [[maybe_unused]] static const auto* volatile lasting = new zmq::context_t;
+  return zmq::context_t(io_threads, max_sockets);
+}
+
 Result<zmq::socket_t> bind_zap(zmq::context_t& context) {
   auto zap = make_socket(context, zmq::socket_type::router, wire::Lane::kControl);
   if (!zap) return zap;

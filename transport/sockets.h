@@ -1,6 +1,6 @@
 // How each kind of socket is set up, and how one frame is put into it. Inner part of transport/.
 //
-// None of these calls waits or throws. A socket that can't be made is an Error.
+// None of these calls waits, and only make_context() throws. A socket that can't be made is an Error.
 #pragma once
 
 #include <initializer_list>
@@ -35,6 +35,9 @@ inline constexpr Millis kLongestBusyRedial{10'000};  // To a node that has had n
 
 // How long a listener waits for a dialler's next step.
 Nanos time_to_reply(Nanos round_trip);
+
+// Throws zmq::error_t, as the constructor does. The first call keeps one descriptor for good.
+zmq::context_t make_context(int io_threads, int max_sockets = ZMQ_MAX_SOCKETS_DFLT);
 
 // The ROUTER that receives the ZAP requests of all other sockets of the context.
 Result<zmq::socket_t> bind_zap(zmq::context_t& context);

@@ -56,7 +56,8 @@ class Transport::Impl {
   explicit Impl(const TransportOptions& options)
       : options_(options),
         traffic_(options.traffic ? options.traffic : std::make_shared<Traffic>()),
-        context_(kIoThreads, static_cast<int>(2 * (options.max_control + options.max_data) + 64)) {}
+        context_(make_context(
+            kIoThreads, static_cast<int>(2 * (options.max_control + options.max_data) + 64))) {}
   ~Impl() { close(Millis{0}); }
 
   bool is_ours() const { return pid_ == getpid(); }

@@ -53,7 +53,11 @@ def test_a_client_holds_threads_and_descriptors_only_while_it_is_in_use(hub):
             while held() != before:
                 time.sleep(0.005)
 
-        before = held()
+        threads, descriptors = held()
+        with headrace.connect(sys.argv[1]) as first:
+            first.jobs.count()
+        before = threads, descriptors + 1  # The process keeps one context of libzmq.
+        released()
         client = headrace.connect(sys.argv[1])
         parts = client.jobs, client.queues["q"], client.schedules, client.settings, client.outbox
         assert held() == before
