@@ -124,7 +124,7 @@ JobPtr with_late_keys(const Job& finished, const TaskTable& tasks) {
   if (task == nullptr || finished.wait || !finished.link->key.is_zero()) return nullptr;
   auto keys = late_keys_of(finished, *task);
   if (!keys) return nullptr;
-  const auto job = std::make_shared<Job>(finished);
+  auto job = std::make_shared<Job>(finished);
   job->extended.edit().late_keys.edit() = std::move(*keys);
   job->use_late_keys();
   return job;
