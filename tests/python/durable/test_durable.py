@@ -280,7 +280,7 @@ def test_count_lasts_through_a_restart_and_then_removes_the_registration(site):
     bank.close()
     bank = site.open("bank", shop)
     heard = listen(bank, count=3)
-    send(shop, 2, 3, 4, 5)
+    send(shop, 2, 3, 4, 5, require=0)  # The registration can end before the last two.
     wait_for(lambda: not labels(shop) and not labels(bank))
     heard.expect(2, 3)
 
