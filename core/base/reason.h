@@ -20,6 +20,7 @@ enum class Error::Reason : std::uint8_t {
   kOtherVersion = 10,  // The client's node has another protocol version.
   kNeedsForce = 11,    // The operation would do harm, and the caller has not accepted that.
   kBacklogFull = 12,   // A durable registration, or the unmatched events, have reached the limit.
+  kNoSuchQueue = 13,
 };
 using Reason = Error::Reason;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 
 namespace headrace::job {
@@ -40,7 +41,8 @@ const QueueSpec& QueueTable::of(std::string_view topic, std::string_view asked) 
 Error no_such_queue(std::string_view name) {
   return {Code::kNotFound,
           "there is no queue " + shown(name) +
-              ": `headrace queue list` shows the queues, and `headrace queue set` creates one"};
+              ": `headrace queue list` shows the queues, and `headrace queue set` creates one",
+          Reason::kNoSuchQueue};
 }
 
 }  // namespace headrace::job

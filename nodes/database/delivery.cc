@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "nodes/threads/poll.h"
 
@@ -85,18 +86,21 @@ Result<void> Delivery::deliver_together(std::span<const Row> rows, RowOutcomes& 
   }
   if (!rows_fault) return fail(done.error());
   auto why = done.error().message;
+  const auto or_give_up =
+      ", or set the state of row " + std::to_string(rows[0].key.seq) + " to 'DEAD'";
+  // A worker may yet create the queue, and the later rows for that queue must not go first then.
+  if (done.error().reason == Reason::kNoSuchQueue)
+    return fail(code, Reason::kNoSuchQueue, why + ". Create the queue" + or_give_up);
   if (code == Code::kNotFound && needs_destination(rows[0])) {
     why = "no durable registration wants the event at " + shown(event_of(rows[0])->topic);
-    if (options_.no_destination == NoDestination::kWait) {
-      return fail(code, why + ". Start its subscriber, or set the state of row " +
-                            std::to_string(rows[0].key.seq) + " to 'DEAD'");
-    }
+    if (options_.no_destination == NoDestination::kWait)
+      return fail(code, why + ". Start its subscriber" + or_give_up);
   }
   verdicts.dead.push_back({rows[0].key, printable(why)});
   return {};
 }
 
-// Returns `refusal` if the row names no queue, or if a queue cannot be created at all.
+// Returns `refusal` if the row names no queue, and adds the cause if a queue cannot be created.
 Result<Committed> Delivery::store_in_new_queues(const Row& row, const Error& refusal) {
   const auto names = queues_named_by(row);
   if (names.empty() || !node_.wait_ready(Millis{0})) return fail(refusal);
@@ -105,7 +109,9 @@ Result<Committed> Delivery::store_in_new_queues(const Row& row, const Error& ref
     if (created) continue;
     const Code code = created.error().code;
     const bool lasts = code == Code::kInvalid || code == Code::kFull || code == Code::kForbidden;
-    return fail(lasts ? refusal : created.error());
+    if (!lasts) return fail(created.error());
+    return fail(refusal.code, refusal.reason,
+                "cannot create the queue " + shown(name) + ": " + created.error().message);
   }
   return store_patiently({&row, 1}, runtime::mono_now() + kToMeetOthers);
 }

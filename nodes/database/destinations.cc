@@ -21,9 +21,15 @@ bool covers(const TopicPattern& pattern, std::string_view topic) {
 
 }  // namespace
 
+void Destinations::begin_delays() {
+  backlogs_ = {};
+  lasting_.reset();
+  read_at_ = {};
+}
+
 Result<bool> Destinations::refresh(Node& node, MonoTime now) {
   auto changed = refresh_backlogs(node, now);
-  if (!changed || order_ == RelayOrder::kTable) return changed;
+  if (!changed) return changed;
   return refresh_queues(node, now).map([&](bool other_queues) { return other_queues || *changed; });
 }
 
@@ -68,6 +74,11 @@ Result<bool> Destinations::refresh_queues(Node& node, MonoTime now) {
                                                      : tasks.read(options));
     }
   }
+  std::set<std::string> lasting;
+  for (const job::QueueSpec& queue : queues) {
+    if (!lasting_ || lasting_->contains(queue.name)) lasting.insert(queue.name);
+  }
+  lasting_ = std::move(lasting);
   const std::set<std::string> none;
   queues_ = std::make_shared<job::QueueTable>(std::move(queues), none, none, std::move(tasks));
   read_at_ = now + kReadEvery;
@@ -75,10 +86,15 @@ Result<bool> Destinations::refresh_queues(Node& node, MonoTime now) {
 }
 
 std::string Destinations::queue_of(const JobSpec& job) const {
-  if (!queues_) return "all queues";
+  if (!queues_) return order_ == RelayOrder::kTable ? "queue " + job.queue : "all queues";
   if (!job.queue.empty()) return queues_->find(job.queue) ? "queue " + job.queue : "unknown queues";
   const job::TaskOptions* task = queues_->tasks().find(job.topic, job.tags);
   return "queue " + queues_->of(job.topic, task ? task->queue : "").name;
+}
+
+bool Destinations::is_in_table_order(const JobSpec& job) const {
+  return order_ == RelayOrder::kTable && (job.queue.empty() || job.queue == job::kDefaultQueue ||
+                                          (lasting_ && lasting_->contains(job.queue)));
 }
 
 std::set<std::string> Destinations::backlogs_of(const DurableEvent& event) const {
@@ -99,10 +115,11 @@ std::set<std::string> Destinations::of(const Row& row) const {
   if (event != nullptr) {
     if (auto names = backlogs_of(*event); !names.empty()) return names;
   }
-  if (order_ == RelayOrder::kTable) return {"the table"};
-  if (event != nullptr) return {"events"};
   std::set<std::string> names;
-  for (const JobSpec* job : jobs_of(row)) names.insert(queue_of(*job));
+  for (const JobSpec* job : jobs_of(row)) {
+    if (!is_in_table_order(*job)) names.insert(queue_of(*job));
+  }
+  if (names.empty()) names.insert(order_ == RelayOrder::kTable ? "the table" : "events");
   return names;
 }
 

@@ -2,7 +2,7 @@
 // durable registrations whose backlogs are full. One thread.
 //
 // Each such registration is a destination, so that its events keep their order across topics. With
-// RelayOrder::kTable, all other rows are one destination.
+// RelayOrder::kTable, all other rows are one destination, unless they name a queue that is missing.
 #pragma once
 
 #include <map>
@@ -20,8 +20,9 @@ class Destinations final {
  public:
   explicit Destinations(RelayOrder order) : order_(order) {}
 
-  // A full backlog remains a destination until this call, because its rows have to catch up.
-  void forget_backlogs() { backlogs_ = {}; }
+  // A backlog that was full and a queue that was missing remain destinations until this call,
+  // because their rows have to catch up.
+  void begin_delays();
   // Reads the node's state again, at most once a second. Blocks. True: rows may have other destinations.
   Result<bool> refresh(Node& node, MonoTime now);
   // Returns names for messages, such as "queue reports". An invalid row has no destination.
@@ -39,12 +40,15 @@ class Destinations final {
   Result<bool> refresh_queues(Node& node, MonoTime now);
   Result<bool> refresh_backlogs(Node& node, MonoTime now);
   std::string queue_of(const JobSpec& job) const;
+  bool is_in_table_order(const JobSpec& job) const;
   std::set<std::string> backlogs_of(const DurableEvent& event) const;
 
   const RelayOrder order_;
   Backlogs backlogs_;
   job::QueueTablePtr queues_;  // Null if the node's role may not read the queues.
-  Value::Array routes_;        // The options that decide the queue of a job.
+  // The queues that every refresh has found since begin_delays().
+  std::optional<std::set<std::string>> lasting_;
+  Value::Array routes_;  // The options that decide the queue of a job.
   MonoTime read_at_{};
 };
 

@@ -105,7 +105,7 @@ class Relay final {
   Result<void> deliver(const Batch& batch, Result<void>& taken,
                        const std::function<Result<void>()>& meanwhile = {});
   bool delays_only_destination(const Error& error) const {
-    if (error.reason == Reason::kBacklogFull) return true;
+    if (error.reason == Reason::kBacklogFull || error.reason == Reason::kNoSuchQueue) return true;
     return options_.order == RelayOrder::kDestination &&
            (error.code == Code::kFull || error.code == Code::kNotFound);
   }
@@ -427,7 +427,7 @@ Result<void> Relay::relay(Batch& batch) {
   if (auto marked = batch.more ? mark() : mark_if_due(); !marked) return marked;
   if (!taken && delays_only_destination(taken.error())) {
     delays_.emplace();
-    destinations_.forget_backlogs();
+    destinations_.begin_delays();
     horizon_.reset();
     return {};
   }

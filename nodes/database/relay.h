@@ -29,7 +29,7 @@ struct RelayOptions {
   NoDestination no_destination = NoDestination::kKeep;
   RelayOrder order = RelayOrder::kTable;
   Log note = [](LogCode, const std::string&) {};
-  bool create_queues = false;  // Creates a job's unknown queue, instead of marking the row DEAD.
+  bool create_queues = false;  // Creates a job's unknown queue, instead of waiting for it.
 };
 
 // Runs until `stop` is requested or the node closes. Failures are logged and retried.

@@ -117,7 +117,7 @@ class Relay:
         Raises:
             Store: The database failed.
             Full: A row must wait because its queue is full.
-            NotFound: A row must wait because of `no_destination="wait"`.
+            NotFound: A row must wait for its queue, or because of `no_destination="wait"`.
         """
         return int(self._relay.once(self._open, self._note, self.is_running))
 

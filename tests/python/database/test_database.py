@@ -149,7 +149,7 @@ def test_a_bad_row_is_dead_and_holds_up_nothing(db: Database, node: headrace.Nod
         ("kind = 'letter'", "kind"),
         ("id = 'x'", "id"),
         (f"id = '{taken}'", f"the id {taken} belongs to a job"),  # Released programs read this.
-        ("""options = '{"queue": "none"}'""", "queue"),
+        ("""options = '{"queue": "no name"}'""", "queue"),
         ("""kind = 'event', options = '{"require": 1}'""", "require is 1"),
         (f"payload = {large}", "bytes"),
         *([("params = CAST(x'7b22ff' AS TEXT)", "params")] if sqlite else []),

@@ -1,4 +1,4 @@
-"""The relay option order="destination"."""
+"""Rows that wait for their destination, and the relay option order="destination"."""
 
 # ruff: noqa: F811 - a test's argument has the name of the imported fixture
 
@@ -102,6 +102,27 @@ def test_retried_rows_and_rerouted_topics_pass_a_full_queue(each):
         relay.has(1, 3, 4, 5, 6, 7)
         relay.node.settings.set("$task.sum", {"topic": "sum", "options": {"queue": "small"}})
         relay.has(1, 3, 4, 5, 6, 7, 8)
+
+
+def test_rows_wait_in_order_for_their_queue_and_delay_no_other_row(each):
+    @each(SQLITE, ["table", "destination"])
+    def _(shop, order):
+        shop.create()
+        relay, db = shop.relay(order=order, batch=2), shop.session()
+        relay.node.queues["mails"].set()
+        write(db, ("work", 0), queue="misspelt")
+        write(db, ("work", 1), ("work", 2), ("work", 3), queue="late")
+        write(db, ("work", 4))
+        write(db, ("work", 5), queue="mails")
+        relay.has(4, 5)
+        relay.says("there is no queue 'misspelt'")
+        relay.node.queues["late"].set()
+        write(db, ("work", 6), queue="late")
+        relay.has(4, 5, 1, 2, 3, 6)
+        wait_for(lambda: shop.states() == ["PENDING"])
+        shop.sql("UPDATE headrace_outbox SET state = 'DEAD'")
+        write(db, ("work", 7))
+        relay.has(4, 5, 1, 2, 3, 6, 7)
 
 
 def test_once_relays_the_other_destinations_before_it_raises(each):

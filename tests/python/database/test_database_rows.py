@@ -249,7 +249,8 @@ def test_typed_values_written_in_sql_arrive_as_the_manual_says(db, node):
 def test_lookup_follows_a_job_through_its_states(db, pair, keep_sent):
     owner, web = pair
     first, second = (outbox.add(db.own, "work", unique="u") for _ in range(2))
-    dead = outbox.add(db.own, "work", queue="none")
+    dead = outbox.add(db.own, "work")
+    db.sql(f"UPDATE headrace_outbox SET topic = 'none..x' WHERE id = '{dead}'")
     dashed = str(uuid.uuid4()).upper()
     outbox.add(db.own, "work", id=dashed, delay=3600)
     event = outbox.publish(db.own, "order.paid")
@@ -275,20 +276,19 @@ def test_lookup_follows_a_job_through_its_states(db, pair, keep_sent):
     owner.consume("work", lambda _: 17)
     assert web.jobs.handle(first).result(20) == 17
     assert (lookup(first).state, lookup(second).job.result) == ("SUCCEEDED", 17)
-    owner.queues["none"].set(priority=1)
-    outbox.add(db.own, "late", queue="none", id=dead, delay=3600)
+    outbox.add(db.own, "late", id=dead, delay=3600)
     assert lookup(dead).state == "PENDING"
 
 
 @pytest.mark.slow
 @only("sqlite3")
 def test_lookup_finds_a_job_that_was_added_again_after_its_row_died(db, node):
-    id = outbox.add(db.own, "work", queue="late")
+    id = outbox.add(db.own, "work")
+    db.sql("UPDATE headrace_outbox SET topic = 'a..b'")
     with node.relay(db.connect):
         db.own.commit()
         wait_for(lambda: db.states() == ["DEAD"])
-    node.queues["late"].set(priority=1)
-    outbox.add(db.own, "work", queue="late", id=id)
+    outbox.add(db.own, "work", id=id)
     assert relay_once(db, node) == 1
     assert outbox.lookup(db.own, node, id).state == node.jobs.get(id).state
 

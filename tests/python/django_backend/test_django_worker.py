@@ -21,7 +21,7 @@ def site(tmp_path_factory):
             "shop": {"handlers": ["console"], "level": "INFO"},
         },
     }
-    # An older worker could not store this job, because the job's queue did not exist yet.
+    # The job's queue does not exist yet.
     site.early_id = site.run("""
         call_command("migrate", verbosity=0)
         early = echo.using(queue_name="emails").enqueue()
@@ -29,6 +29,8 @@ def site(tmp_path_factory):
             cursor.execute("UPDATE headrace_outbox SET state = 'DEAD', error = 'no queue'")
         early.refresh()
         assert (early.status, early.errors[0].traceback) == ("FAILED", "no queue")
+        with connection.cursor() as cursor:
+            cursor.execute("UPDATE headrace_outbox SET state = 'PENDING'")
         print(early.id)
     """)
     with site.worker("--threads", "2") as site.process:
@@ -182,7 +184,11 @@ def test_a_queue_outside_queues_is_not_created(site):
     site.run("""
         from headrace import outbox
         id = outbox.add(connection, "django.shop.tasks.echo", queue="misspelled")
-        assert "no queue" in finished(echo.get_result(id)).errors[0].traceback
+        assert finished(echo.enqueue()).status == "SUCCESSFUL"
+        assert echo.get_result(id).status == "READY"
+        assert "misspelled" not in set(app.client.queues)
+        with connection.cursor() as cursor:
+            cursor.execute("DELETE FROM headrace_outbox WHERE id = %s", [id])
     """)
 
 

@@ -9,7 +9,6 @@ from typing import Any
 
 from django import db
 
-from .. import _log, outbox
 from .._headrace import Invalid, Node
 from .._relay import Relay
 from .._worker.django_connections import outside_pool
@@ -35,33 +34,6 @@ def relay_source(alias: str) -> str | Callable[[], Any]:
         if not name.startswith("file:"):
             return f"sqlite:{name}"  # With a path, the relay notices when the file is replaced.
     return partial(_connect, alias)
-
-
-def retry_dead_rows(alias: str, prefix: str) -> None:
-    """Lets the relay try again the jobs that it could not store.
-
-    During a deploy, an older worker may have read a job before the job's new queue existed.
-    """
-    database = outside_pool(alias)
-    try:
-        with database.cursor() as cursor:
-            cursor.execute(
-                f"UPDATE {outbox.TABLE} SET state = 'PENDING' "
-                "WHERE state = 'DEAD' AND kind IN ('job', 'workflow') "
-                "AND substr(topic, 1, %s) = %s",
-                [len(prefix), prefix],
-            )
-    except db.DatabaseError as error:
-        _log.warning(
-            "django.outbox_unusable",
-            "cannot use the outbox table of the database %s; check that the database is running "
-            "and that `manage.py migrate` has run: %s",
-            alias,
-            error,
-        )
-    finally:
-        database.close()
-        db.connections.close_all()
 
 
 def _connect(alias: str) -> Any:

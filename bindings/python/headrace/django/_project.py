@@ -63,11 +63,9 @@ class Project(App):
         self.queues = queues
 
     def declare_tasks(self, node: Node) -> None:
-        """Also creates the backend's queues, and revives the rows that have lacked their queue."""
+        """Also creates the backend's queues."""
         super().declare_tasks(node)
-        backend = self._backend
-        create_missing(backend.queues - {"default"}, node)
-        _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
+        create_missing(self._backend.queues - {"default"}, node)
 
     def prepare(self, node: Node, **relay_options: Any) -> None:
         """Starts the relay, on the node of the parent process."""
