@@ -172,6 +172,7 @@ def test_only_what_the_successful_attempt_added_is_there(worker):
 def test_a_job_that_was_stopped_adds_nothing(worker):
     info = ran(worker, lambda job: (job.add("child"), worker.jobs.stop(job.id)))
     assert (info.state, worker.jobs.count(topic="child")) == ("STOPPED", 0)
+    assert info.error == "it was stopped, but its handler had done its work"
 
 
 def test_a_handler_adds_to_a_queue_that_is_full_and_drains_but_heeds_unique_keys(worker):

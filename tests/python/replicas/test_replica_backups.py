@@ -8,6 +8,15 @@ from replica_sets import cluster  # noqa: F401
 pytestmark = pytest.mark.ci
 
 
+def test_the_backup_of_a_replica_with_a_mark_of_damage_needs_yes(cluster):  # noqa: F811
+    cluster.create()
+    cluster["c"].stop()
+    (cluster["c"].data / "replica/damaged").write_text("a table has a wrong checksum")
+    refused = cluster.run("store", "backup", "first", "--data", "c", code=1)
+    assert "replica is damaged" in refused.stderr
+    cluster.run("store", "backup", "second", "--data", "c", "--yes")
+
+
 def test_a_backup_waits_for_its_host_to_catch_up_or_says_that_it_is_stale(cluster):  # noqa: F811
     def back_up(target, *options, code=0):
         return cluster.run("store", "backup", target, "--data", "c", "--json", *options, code=code)
