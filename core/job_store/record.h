@@ -110,6 +110,7 @@ struct ExtendedState {
   std::optional<WallTime> unreached_start{};  // `due` of a workflow's job that finished earlier.
   // The keys that its task has declared after its add, and their options. See Job::use_late_keys().
   Rare<JobExtras> late_keys{};
+  JobId done_by{};  // A later job that has succeeded with this unsuccessful job's unique key.
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -141,6 +142,7 @@ struct ExtendedState {
     bool has_late_keys = static_cast<bool>(late_keys);
     f.later(has_late_keys, false);
     if (has_late_keys) f.one(late_keys.edit());
+    f.later(done_by, JobId{});
   }
 };
 

@@ -5,6 +5,7 @@
 
 #include "core/base/utf8.h"
 #include "core/queue/option_value.h"
+#include "core/queue/queue_spec.h"
 #include "headrace/job.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/topic.h"
@@ -57,6 +58,8 @@ TaskOptions with_option(TaskOptions task, const Param& option, OptionValue& valu
     task.unique_for = value.duration(Millis{1});
   } else if (name == "queue") {
     task.queue = value.text();
+    const auto good = task.queue.empty() ? Result<void>{} : check_queue_name(task.queue);
+    if (!good) value.refuse(good.error().message);
   } else if (name == "priority") {
     task.priority = static_cast<std::uint8_t>(value.number(0, 9));
   } else if (name == "max_attempts") {

@@ -86,7 +86,9 @@ struct NewJob {
   Bytes payload{};
   Rare<JobExtras> extras{};
   bool fixed_priority = false, fixed_attempts = false;
-  Rare<WorkflowStep> step{};  // Not among fields(), so only the owner can set it.
+  // These two are not among fields(), so only the owner can set them.
+  bool has_queue_of_task = false;
+  Rare<WorkflowStep> step{};
 
   bool has_own_priority() const { return fixed_priority || priority != 4; }
   bool has_own_attempts() const { return fixed_attempts || max_attempts != 10; }

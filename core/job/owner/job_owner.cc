@@ -76,6 +76,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   outcomes_.expect_workers_until(turn.mono + time_to_return(journal.worker_names().has_leaves()));
   consumers_.on_restarted(turn, config_.self, config_.incarnation, config_.reopened);
   consumers_.check_leases(turn);
+  finisher_.failed_keys().rebuild(turn);
   return {};
 }
 

@@ -155,7 +155,9 @@ def test_the_retry_of_a_job_from_before_the_declaration_gets_the_keys(app, node)
         job.stop()
     declare(app, node, key="{account}", unique="{order}")
     consumer = node.consume("shop.charge", lambda job: None)
-    add(1).result(DEADLINE)
+    success = add(1)
+    success.result(DEADLINE)
+    node.jobs.remove(success.id)
     consumer.stop()
     with pytest.raises(headrace.Invalid, match="has succeeded with the same unique key"):
         done_later.retry()
@@ -172,3 +174,65 @@ def test_a_late_key_takes_no_job_out_of_a_suspended_queue(app, node):
     declare(app, node, key="{account}", queue="payments")
     wait_for(lambda: job.info().key == "ada")
     assert job.info().queue == "default"
+
+
+@pytest.mark.parametrize("level", ["disk", "memory"])
+@pytest.mark.parametrize("is_holder_older", [True, False])
+@pytest.mark.parametrize(
+    ("first", "second", "state"),
+    [
+        ({"params": {"order": 8}}, {"params": {"order": 8}}, "DROPPED"),
+        ({"params": {"order": "8"}}, {"params": {"order": 8}}, "ERROR"),
+        ({"payload": b"a"}, {"payload": b"b"}, "ERROR"),
+        ({"payload": b"a" * 999}, {"payload": b"b" * 999}, "ERROR"),
+        ({"payload": b"a" * 999}, {"payload": b"a" * 999}, "DROPPED"),
+        ({"payload": b"a" * 99_999}, {"payload": b"b" * 99_999}, "ERROR"),
+    ],
+)
+def test_a_late_duplicate_stays_for_a_retry_unless_it_is_an_exact_copy(
+    app, node, first, second, state, is_holder_older, level
+):
+    def add(options):
+        return node.jobs.add("shop.charge", **{"params": {"order": 8}, "level": level, **options})
+
+    jobs = [add(first), add(second if is_holder_older else {**second, "unique": "8"})]
+    holder, duplicate = jobs if is_holder_older else reversed(jobs)
+    declare(app, node, unique="{order}")
+    wait_for(lambda: duplicate.info().finished)
+    assert (holder.info().state, duplicate.info().state) == ("QUEUED", state)
+    assert holder.id in duplicate.info().error
+    holder.stop()
+    if level == "disk":
+        assert duplicate.retry().info().unique == "8"
+
+
+def test_a_workflow_with_other_parts_is_no_exact_copy(app, node):
+    def add(part):
+        root = {"topic": "shop.charge", "params": {"order": 8}}
+        parts = [WorkflowSpec({"topic": "part", "params": {"n": part}})]
+        return node.jobs.add_workflow(WorkflowSpec(root, parts))
+
+    first, second = add(1), add(2)
+    declare(app, node, unique="{order}", unique_for="1h")
+    node.consume("shop.charge", lambda job: None)
+    node.consume("part", lambda job: None, 1)
+    wait_for(lambda: first.info().finished and second.info().finished)
+    assert {first.info().state, second.info().state} == {"SUCCEEDED", "ERROR"}
+
+
+def test_a_job_joins_the_queue_of_its_task_when_that_queue_returns(app, node):
+    node.queues["payments"].set(type="ordered")
+    declare(app, node, key="{account}", queue="payments")
+    node.queues["payments"].remove()
+    job = {"topic": "shop.charge", "params": {"account": "ada"}}
+    first = node.jobs.add(**job)
+    app.client.jobs.add_many([job] * 5000)
+    assert first.info().queue == "default"
+    with pytest.raises(headrace.NotFound):
+        node.jobs.add(**job, queue="payments")
+    node.queues["payments"].set(type="ordered")
+    assert node.jobs.count(queue="payments") == 5001
+    runs = []
+    node.consume("shop.charge", lambda job: runs.append(job.id), 4)
+    wait_for(lambda: runs)
+    assert runs[0] == first.id

@@ -149,6 +149,30 @@ TEST_CASE("Of the jobs with one late unique key, only the first runs") {
   CHECK(w.add(job_of("ada")) != ids[0]);
 }
 
+TEST_CASE("A late duplicate of a running job is dropped only if its payload is the same") {
+  OwnerWorld w;
+  const auto add = [&](char letter, const char* unique) {
+    NewJob job = job_of("ada");
+    job.payload = Bytes(2 * kPayloadInRow, letter);
+    job.extras.edit().unique = unique;
+    return w.add(job);
+  };
+  add('a', "ada");
+  const auto& consumer = w.consumer(2, "work", {1, 0});
+  const JobId same = add('a', ""), other = add('b', "");
+  declare_keys(w, {{"unique", template_of("account")}});
+  CHECK(consumer.held.size() == 1);
+  CHECK(w.state(same) == JobState::kDropped);
+  CHECK(w.state(other) == JobState::kError);
+  w.owner->invariants();
+}
+
+TEST_CASE("A task cannot name a queue that no job could name") {
+  TaskTable tasks;
+  CHECK_FALSE(tasks.read({{"topic", "work"}, {"options", ParamSet{{"queue", Bytes(999, 'q')}}}}));
+  CHECK(tasks.find("work", {})->queue.empty());
+}
+
 TEST_CASE("The window of a late unique key counts from the add") {
   OwnerWorld w;
   const JobId first = w.add(job_of("ada"));

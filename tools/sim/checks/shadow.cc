@@ -1,8 +1,8 @@
 #include "tools/sim/checks/shadow.h"
 
 #include "core/base/check.h"
-#include "core/job_store/segment.h"
 #include "core/job_store/rows.h"
+#include "core/job_store/segment.h"
 
 namespace headrace::sim {
 
@@ -48,7 +48,9 @@ void Shadow::apply(Image& image, const WriteBatch& batch, const OnRow& on_row) {
              [&](BytesView key) {
                const auto first = keys::parse_contents(key);
                if (!first) return;
-               std::erase_if(image.jobs, [&](const auto& job) { return image.contents.at(job.first).first == *first; });
+               std::erase_if(image.jobs, [&](const auto& job) {
+                 return image.contents.at(job.first).first == *first;
+               });
              });
 }
 
@@ -74,9 +76,16 @@ void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_r
     const auto before = image.jobs.find(number);
     if (before != image.jobs.end() && before->second.serial > at->serial) return;
     if (job.purged) image.contents[number] = {0, JobId::from_raw(tail)};
-    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry), job.extended->moved,
-            job.extended->retried_as.has_value(), job.extended->stop_cause == FactKind::kStopped};
-    if (on_row && !job.purged) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
+    Row row{image.contents.at(number).second,
+            job.state,
+            at->serial,
+            Bytes(entry),
+            job.extended->moved,
+            job.extended->retried_as.has_value(),
+            job.extended->stop_cause == FactKind::kStopped,
+            !job.extended->done_by.is_zero()};
+    if (on_row && !job.purged)
+      on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
     image.active.erase(number);
     if (job.dispatch) image.active[number] = job.dispatch->token;
     image.numbers[row.id] = std::max(image.numbers[row.id], number);
@@ -91,7 +100,8 @@ WriteBatch Shadow::row_of(const job::Standing& job) {
   wire::Writer(row).boolean(false);
   job::append_entry(row, job.number, entry);
   WriteBatch batch;
-  record::put(batch, keys::standings({job::segment_of(job.number), UINT64_MAX}), job::kRecordVersion, row);
+  record::put(batch, keys::standings({job::segment_of(job.number), UINT64_MAX}),
+              job::kRecordVersion, row);
   return batch;
 }
 

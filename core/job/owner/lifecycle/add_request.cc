@@ -8,24 +8,30 @@ Result<void> AddRequest::refuse(std::size_t job, Error why) {
   return {};
 }
 
-// A task's queue that has been removed does not make the add fail.
+// A task's queue that has been removed does not make the add fail. Like the jobs that waited in that
+// queue, the job keeps the queue's name, and so has its place there if the queue returns.
 void apply_task(NewJob& job, const QueueTable& table) {
   const TaskOptions* task = table.tasks().find(job.topic, job.extras->tags);
   if (task == nullptr) return;
-  if (job.extras->queue.empty() && table.find(task->queue) != nullptr)
+  if (job.extras->queue.empty() && !task->queue.empty()) {
     job.extras.edit().queue = task->queue;
+    job.has_queue_of_task = true;
+  }
   if (task->priority && !job.has_own_priority()) {
     job.priority = *task->priority;
     job.fixed_priority = true;
   }
 }
 
+bool names_unknown_queue(const NewJob& job, const QueueTable& table) {
+  const std::string& named = job.extras->queue;
+  return !named.empty() && !job.has_queue_of_task && table.find(named) == nullptr;
+}
+
 void apply_defaults(NewJob& job, const QueueTable& table) {
   apply_task(job, table);
-  const std::string& named = job.extras->queue;
-  if (table.shapes_adds() && !job.has_own_priority() &&
-      (named.empty() || table.find(named) != nullptr))
-    job.priority = static_cast<std::uint8_t>(table.of(job.topic, named).priority);
+  if (table.shapes_adds() && !job.has_own_priority() && !names_unknown_queue(job, table))
+    job.priority = static_cast<std::uint8_t>(table.of(job.topic, job.extras->queue).priority);
   job.fixed_priority = true;
 }
 

@@ -63,6 +63,8 @@ struct AddRequest {
 
 // Gives the job the queue and the priority of its task.
 void apply_task(NewJob& job, const QueueTable& table);
+// Whether the job's adder has asked for a queue that does not exist.
+bool names_unknown_queue(const NewJob& job, const QueueTable& table);
 // Like apply_task(), and then gives the job the priority of its queue.
 void apply_defaults(NewJob& job, const QueueTable& table);
 

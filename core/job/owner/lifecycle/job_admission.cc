@@ -438,8 +438,8 @@ Result<void> JobAdmission::count_jobs(const Now& now, AddRequest& add, std::size
   const JobExtras& extras = *job.extras;
   auto key = extras.unique.empty() ? "" : UniqueKeys::name_of(job.topic, extras.unique);
   if (refusal_ && add.parent == 0) return fail(*refusal_);
-  if (!extras.queue.empty() && table.find(extras.queue) == nullptr &&
-      (!add.planned_with || add.planned_with->find(extras.queue) == nullptr))
+  if (names_unknown_queue(job, table) &&
+      (!add.planned_with || names_unknown_queue(job, *add.planned_with)))
     return fail(no_such_queue(extras.queue));
   const bool in_memory = job.level == Level::kMemory;
   const auto memory_jobs = demand.memory_jobs + (in_memory ? 1 : 0);

@@ -7,6 +7,7 @@ namespace {
 
 // Each priority of a topic has its own clock, and a change of priority must not restart that clock.
 void move_unsuccessful_runs(std::uint64_t job, const LaneSet& from, const LaneSet& to) {
+  if (&from == &to) return;
   const TopicProgress::Unsuccessful& old = from.progress.failures->unsuccessful;
   if (old.jobs.contains(job) && old.successes == from.successes()) {
     to.progress.follow_successes(to.successes());
@@ -59,7 +60,11 @@ ChangedJobs JobAmender::amend_all(Turn& turn, const call::ChangeJobs& call,
       amended.push_back(*found);
   }
   if (amended.empty()) return result;
-  if (call.priority) set_priority(turn, amended, *call.priority);
+  for (const JobPtr& job : amended) {
+    if (call.priority.value_or(job->priority) != job->priority)
+      job->extended.edit().priority = job->priority = *call.priority;
+  }
+  move_to_new_lanes(turn, amended, storage_, queues_, waiting_);
   for (const JobPtr& job : amended) {
     storage_.write(turn, *job);
     waiting_.cache().forget(job->number);
@@ -70,32 +75,31 @@ ChangedJobs JobAmender::amend_all(Turn& turn, const call::ChangeJobs& call,
   return result;
 }
 
-// The caller must write the jobs.
-void JobAmender::set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::uint8_t priority) {
+void move_to_new_lanes(Turn& turn, std::span<const JobPtr> jobs, JobStorage& storage,
+                       Queues& queues, WaitingJobs& waiting) {
   std::map<std::pair<LaneNumber, LaneNumber>, std::set<std::uint64_t>> queued;  // By both lanes.
   std::vector<Lane*> left;
   for (const JobPtr& job : jobs) {
-    if (job->priority == priority) continue;
-    Lane& from = *left.emplace_back(&queues_.lane(job->lane));
-    if (!queues_.settled()) queues_.settle(from);
-    waiting_.rerouted().return_to_lane(job->number);
-    job->extended.edit().priority = job->priority = priority;
-    Lane& to = queues_.admit(job->lane_name());
+    if (queues.lane(job->lane).name() == job->lane_name()) continue;
+    Lane& from = *left.emplace_back(&queues.lane(job->lane));
+    if (!queues.settled()) queues.settle(from);
+    waiting.rerouted().return_to_lane(job->number);
+    Lane& to = queues.admit(job->lane_name());
     move_unsuccessful_runs(job->number, from.lane_set, to.lane_set);
     if (job->stored() && !std::exchange(to.stored, true))
       Journal::put_lane(turn, to.number, to.name());
     if (job->waits()) {
-      waiting_.remove(*job);
+      waiting.remove(*job);
       job->lane = to.number;
-      waiting_.add(turn, *job, to);
-      storage_.workflows().on_new_lane(*job);
-    } else if (!waiting_.timers().set_lane(turn, *job, to)) {
+      waiting.add(turn, *job, to);
+      storage.workflows().on_new_lane(*job);
+    } else if (!waiting.timers().set_lane(turn, *job, to)) {
       queued[{from.number, to.number}].insert(job->number);
     }
   }
   for (auto& [lanes, numbers] : queued)
-    queues_.move_waiting(queues_.lane(lanes.first), queues_.lane(lanes.second), std::move(numbers));
-  for (Lane* lane : left) queues_.leave(*lane);
+    queues.move_waiting(queues.lane(lanes.first), queues.lane(lanes.second), std::move(numbers));
+  for (Lane* lane : left) queues.leave(*lane);
 }
 
 }  // namespace headrace::job

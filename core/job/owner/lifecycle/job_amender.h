@@ -5,11 +5,17 @@
 // because moving many jobs between two lanes costs little more than moving one job.
 #pragma once
 
+#include <span>
+
 #include "core/call/job_calls.h"
 #include "core/job/owner/tables/job_fetcher.h"
 #include "core/job/owner/tables/waiting_jobs.h"
 
 namespace headrace::job {
+
+// For waiting jobs whose priority, queue or key may have changed. The caller must write the jobs.
+void move_to_new_lanes(Turn& turn, std::span<const JobPtr> jobs, JobStorage& storage,
+                       Queues& queues, WaitingJobs& waiting);
 
 class JobAmender final {
  public:
@@ -28,7 +34,6 @@ class JobAmender final {
  private:
   ChangedJobs amend_all(Turn& turn, const call::ChangeJobs& call,
                         const std::vector<Result<JobPtr>>& jobs);
-  void set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::uint8_t priority);
 
   JobStorage& storage_;
   Queues& queues_;

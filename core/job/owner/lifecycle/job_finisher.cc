@@ -83,6 +83,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (job->has_failed()) before_failure_(turn, *job);
   job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);
   fetcher_.on_changed(job);
+  failed_keys_.on_finished(turn, *job);
   if (!job->extended->moved) report(turn, *job);
 }
 

@@ -1,6 +1,7 @@
 // JobFinisher: gives a job its final state, counts the job, and reports it.
 #pragma once
 
+#include "core/job/owner/lifecycle/failed_keys.h"
 #include "core/job/owner/tables/consumer_nodes.h"
 #include "core/job/owner/tables/job_fetcher.h"
 #include "core/job/owner/tables/job_notifier.h"
@@ -64,6 +65,7 @@ class JobFinisher final {
   void report(Turn& turn, const Job& job);  // For a job that is in its final state.
 
   const Counts& counts() const { return counts_; }
+  FailedKeys& failed_keys() { return failed_keys_; }
 
  private:
   void count(const Now& now, Lane& lane, JobState state);
@@ -78,6 +80,7 @@ class JobFinisher final {
   const Finished finished_;
   Finished before_failure_ = [](Turn&, const Job&) {};
   Counts counts_;
+  FailedKeys failed_keys_{storage_, queues_, fetcher_, waiting_.outgoing()};
 };
 
 }  // namespace headrace::job

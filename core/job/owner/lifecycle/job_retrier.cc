@@ -61,6 +61,7 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& stored) {
   if (job.payload.size() < job.payload_bytes)
     return refuse(
         "its payload was deleted when the job finished; add a new job with the same payload");
+  if (!job.extended->done_by.is_zero()) return fail(work_is_done(job.id, job.extended->done_by));
   const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
   if (holder && holder->id != job.id) return fail(key_is_held(job, holder->id));

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "core/job/owner/lifecycle/job_amender.h"
 #include "core/job/owner/lifecycle/task_keys.h"
 #include "core/job/owner/tables/caller_order.h"
+#include "core/job_store/ids/job_content.h"
 #include "core/job_store/search.h"
 
 namespace headrace::job {
@@ -12,6 +14,18 @@ namespace {
 // A job that a worker has only refused, because it could not run the job, has not run.
 bool has_run(const Job& job) {
   return job.deliveries > 0 || (job.started && job.extended->tried.empty());
+}
+
+// A larger payload is not read for a comparison, because a page of jobs is compared at once.
+constexpr std::uint64_t kLargestComparedPayload = 64 << 10;
+
+// False if parts or a payload that could differ have not been read.
+bool is_exact_copy(const Job& job, const Job& other) {
+  const JobContent one = content_of(job), two = content_of(other);
+  const bool has_digests = !one.content_digest.empty() && !two.content_digest.empty();
+  const bool has_same_payload =
+      one.payload.size() == one.payload_bytes && one.payload == two.payload;
+  return one.matches(two) && (has_digests || (has_same_payload && !job.wait && !other.wait));
 }
 
 }  // namespace
@@ -25,6 +39,7 @@ struct LateKeys::Sweep {
 
 void LateKeys::on_tasks_changed(Turn& turn, const TaskTable& before) {
   if (!queues_.table()->tasks().has_keys()) return;
+  bool has_new_unique = false;
   for (const auto& [topic, task] : queues_.table()->tasks().all()) {
     const TaskOptions* old = before.find(topic, {});
     const auto is_new = [&, &now = task](KeyTemplate TaskOptions::*key) {
@@ -34,7 +49,9 @@ void LateKeys::on_tasks_changed(Turn& turn, const TaskTable& before) {
     const bool has_lanes = next != queues_.lane_sets().end() && next->first.topic == topic;
     if (has_lanes && (is_new(&TaskOptions::key) || is_new(&TaskOptions::unique)))
       find_jobs(turn, topic);
+    has_new_unique |= is_new(&TaskOptions::unique);
   }
+  if (has_new_unique) finisher_.failed_keys().rebuild(turn);
 }
 
 void LateKeys::find_jobs(Turn& turn, const std::string& topic) {
@@ -64,23 +81,24 @@ void LateKeys::find_jobs(Turn& turn, const std::string& topic) {
 
 void LateKeys::sweep_page(Turn& turn, const std::shared_ptr<Sweep>& sweep) {
   const auto page = std::span(sweep->jobs).subspan(sweep->done);
-  if (page.empty()) {
-    sweeps_.erase(sweeps_.find(sweep->topic));
-    return dispatcher_.resume();
-  }
+  if (page.empty()) return end_sweep(sweep->topic);
   const auto numbers = page.first(std::min(page.size(), limits::kChangedJobs));
   sweep->done += numbers.size();
   const auto use = [this, sweep](Turn& later, const std::vector<Result<JobPtr>>& jobs) {
     for (const Result<JobPtr>& job : jobs) {
-      if (job && waiting_.contains(**job) && !(*job)->waits() && !(*job)->params_dropped)
-        give_keys(later, *job);
+      if (job && can_get_keys(**job)) give_keys(later, *job);
     }
     later.when({}, [this, sweep](Turn& next) { sweep_page(next, sweep); });
   };
   fetcher_.fetch_all(turn, {numbers.begin(), numbers.end()}, use);
 }
 
-bool LateKeys::give_keys(Turn& turn, const JobPtr& job) {
+void LateKeys::end_sweep(const std::string& topic) {
+  sweeps_.erase(sweeps_.find(topic));
+  dispatcher_.resume();
+}
+
+bool LateKeys::give_keys(Turn& turn, const JobPtr& job, const Rival* known) {
   const TaskOptions* task = task_with_more_keys(queues_.table()->tasks(), job->topic, *job->extras);
   if (task == nullptr || job->extras->retry_of) return false;  // JobRetrier gives a copy its keys.
   auto keys = keys_for(*job, *task);
@@ -93,16 +111,22 @@ bool LateKeys::give_keys(Turn& turn, const JobPtr& job) {
     return true;
   }
   const bool gets_unique = keys->unique != job->extras->unique;
-  job->extended.edit().late_keys.edit() = std::move(*keys);
-  job->use_late_keys();
-  if (const auto holder = gets_unique ? take_unique_key(turn, *job) : std::nullopt) {
-    storage_.workflows().on_duplicate(turn, *job);
-    finisher_.cancel_waiting(turn, job, JobState::kDropped,
-                             "it is a duplicate of job " + holder->hex() +
-                                 ", by the unique key that its task has declared after its add");
+  const auto name = UniqueKeys::name_of(job->topic, keys->unique);
+  auto holder = gets_unique ? storage_.unique_keys().find(name, turn) : std::nullopt;
+  // A crash can have left the key's row without the job's late keys.
+  if (holder && holder->id == job->id) holder.reset();
+  if (holder && (known == nullptr || known->id != holder->id)) {
+    read_rival(turn, *job, *holder);
     return true;
   }
-  move_to_its_lane(turn, *job);
+  job->extended.edit().late_keys.edit() = std::move(*keys);
+  job->use_late_keys();
+  if (holder && can_repeat(*job, *holder, turn.wall)) {
+    end_duplicate(turn, job, *known);
+    return true;
+  }
+  if (gets_unique && !holder) take_unique_key(turn, name, *job);
+  move_to_new_lanes(turn, {&job, 1}, storage_, queues_, waiting_);
   storage_.write(turn, *job);
   fetcher_.on_amended(job);
   waiting_.cache().forget(job->number);
@@ -116,10 +140,10 @@ Result<JobExtras> LateKeys::keys_for(const Job& job, const TaskOptions& task) co
   if (!keys || keys->key == job.extras->key) return keys;
   // An order holds only within a queue, and newer jobs go to the task's queue. The transfer of a
   // halted queue would miss a job that joins it with an old number.
-  const QueueSpec* queue = keys->queue.empty() ? queues_.table()->find(task.queue) : nullptr;
-  const bool is_suspended = queues_.table()->of(job.topic, keys->queue).suspended;
-  if (queue != nullptr && queues_.of(*queue).halted.empty() && !is_suspended)
-    keys->queue = queue->name;
+  const QueueSpec* queue = queues_.table()->find(task.queue);
+  const bool is_halted = queue != nullptr && !queues_.of(*queue).halted.empty();
+  if (keys->queue.empty() && !is_halted && !queues_.table()->of(job.topic, "").suspended)
+    keys->queue = task.queue;
   if (std::ranges::count(job.link->held_keys, order_of(*queues_.table(), job.topic, *keys)) > 0) {
     return fail(Code::kInvalid,
                 "its task declares an ordering key that a job with key_until=done holds while it "
@@ -128,12 +152,41 @@ Result<JobExtras> LateKeys::keys_for(const Job& job, const TaskOptions& task) co
   return keys;
 }
 
-// Returns the other job that has the key, if this job is its duplicate.
-std::optional<JobId> LateKeys::take_unique_key(Turn& turn, const Job& job) {
-  const auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
-  // A crash can have left the key's row without the job's late keys.
-  if (const auto holder = storage_.unique_keys().find(name, turn); holder && holder->id != job.id)
-    return can_repeat(job, *holder, turn.wall) ? std::optional(holder->id) : std::nullopt;
+// No job of the topic starts during the read.
+void LateKeys::read_rival(Turn& turn, const Job& job, const UniqueKeys::Holder& holder) {
+  sweeps_.insert(job.topic);
+  const bool with_payload = job.payload_bytes > 0 && job.payload_bytes <= kLargestComparedPayload;
+  const auto go_on = [this, topic = job.topic, number = job.number, with_payload](
+                         Turn& next, const Rival& rival) {
+    const auto use = [this, topic, rival](Turn& later, const Result<JobPtr>& again) {
+      if (again && can_get_keys(**again)) give_keys(later, *again, &rival);
+      end_sweep(topic);
+    };
+    fetcher_.fetch(next, number, use, with_payload);
+  };
+  if (const JobPtr rival = storage_.find_memory_job(holder.id))
+    return go_on(turn, {holder.id, rival});
+  // Unlike the fetcher, a lookup also has the payload of an active job.
+  const auto read = [go_on, id = holder.id](Turn& next, const Result<Lookups::Found>& found) {
+    go_on(next, {id, found ? found->job : nullptr});
+  };
+  storage_.look_up(holder.id, read, with_payload);
+}
+
+// The job's adder was told that the job is new, so only an exact copy may go unnoticed.
+void LateKeys::end_duplicate(Turn& turn, const JobPtr& job, const Rival& rival) {
+  const auto why = "it is a duplicate of job " + rival.id.hex() +
+                   ", by the unique key that its task has declared after its add";
+  if (rival.job && is_exact_copy(*job, *rival.job)) {
+    storage_.workflows().on_duplicate(turn, *job);
+    return finisher_.cancel_waiting(turn, job, JobState::kDropped, why);
+  }
+  finisher_.cancel_waiting(
+      turn, job, JobState::kError,
+      why + ", but its arguments may differ; remove this job, or retry it if that job fails");
+}
+
+void LateKeys::take_unique_key(Turn& turn, const std::string& name, const Job& job) {
   const Millis window = key_is_held_for(job, turn.wall);
   const bool has_window = window != Millis::max();
   storage_.unique_keys().hold(
@@ -144,19 +197,6 @@ std::optional<JobId> LateKeys::take_unique_key(Turn& turn, const Job& job) {
        .until = has_window ? storage_.time(turn) + window : StoreTime::max(),
        .queue = job.extras->queue,
        .outlasts_window = has_window});
-  return {};
-}
-
-void LateKeys::move_to_its_lane(Turn& turn, Job& job) {
-  Lane& from = queues_.lane(job.lane);
-  if (from.name() == job.lane_name()) return;
-  if (!queues_.settled()) queues_.settle(from);
-  waiting_.rerouted().return_to_lane(job.number);
-  Lane& to = queues_.admit(job.lane_name());
-  if (job.stored() && !std::exchange(to.stored, true))
-    Journal::put_lane(turn, to.number, to.name());
-  if (!waiting_.timers().set_lane(turn, job, to)) queues_.move_waiting(from, to, {job.number});
-  queues_.leave(from);
 }
 
 }  // namespace headrace::job

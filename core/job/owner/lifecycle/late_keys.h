@@ -28,21 +28,30 @@ class LateKeys final {
   bool is_sweeping(const std::string& topic) const {
     return !sweeps_.empty() && sweeps_.contains(topic);
   }
-  // For a waiting job. Returns true if the job has changed, and must not start now. It may have moved
-  // to another lane, or have finished as a duplicate or for lack of a key.
+  // For a waiting job. Returns true if the job must not start now. It may have moved to another
+  // lane, have finished as a duplicate or for lack of a key, or wait for the read of its key's holder.
   bool apply(Turn& turn, const JobPtr& job) {
     return queues_.table()->tasks().has_keys() && give_keys(turn, job);
   }
 
  private:
   struct Sweep;
+  struct Rival {  // The holder of the unique key that a job gets.
+    JobId id;
+    JobPtr job;  // Null if it cannot be read here.
+  };
 
   void find_jobs(Turn& turn, const std::string& topic);
   void sweep_page(Turn& turn, const std::shared_ptr<Sweep>& sweep);
-  bool give_keys(Turn& turn, const JobPtr& job);
+  void end_sweep(const std::string& topic);
+  bool can_get_keys(const Job& job) const {
+    return waiting_.contains(job) && !job.waits() && !job.params_dropped;
+  }
+  bool give_keys(Turn& turn, const JobPtr& job, const Rival* known = nullptr);
   Result<JobExtras> keys_for(const Job& job, const TaskOptions& task) const;
-  std::optional<JobId> take_unique_key(Turn& turn, const Job& job);
-  void move_to_its_lane(Turn& turn, Job& job);
+  void read_rival(Turn& turn, const Job& job, const UniqueKeys::Holder& holder);
+  void end_duplicate(Turn& turn, const JobPtr& job, const Rival& rival);
+  void take_unique_key(Turn& turn, const std::string& name, const Job& job);
 
   JobStorage& storage_;
   Queues& queues_;

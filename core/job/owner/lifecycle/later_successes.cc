@@ -12,8 +12,7 @@ namespace {
 struct KeyMatcher {
   struct Failed {
     JobId id;
-    std::uint64_t number = 0;
-    WallTime added;  // A transfer changes the order of the numbers.
+    AddOrder order;
   };
   std::multimap<std::string, Failed> failed;  // By UniqueKeys::name_of().
   RetryRefusals refusals;
@@ -23,20 +22,11 @@ struct KeyMatcher {
     auto [at, end] = failed.equal_range(UniqueKeys::name_of(job.topic, job.extras->unique));
     for (; at != end; ++at) {
       const Failed& one = at->second;
-      if (one.number > job.number || one.added > job.added) continue;
-      refusals.insert_or_assign(
-          one.number, Error{Code::kInvalid,
-                            "cannot retry job " + one.id.hex() + ": the later job " + job.id.hex() +
-                                " has succeeded with the same unique key; remove the failed "
-                                "job, or add a new job to do the work again"});
+      if (one.order.precedes(AddOrder(job)))
+        refusals.insert_or_assign(one.order.number, work_is_done(one.id, job.id));
     }
   }
 };
-
-bool may_have_been_repeated(const Job& job) {
-  return is_terminal(job.state) && job.state != JobState::kSucceeded && !job.extended->retried_as &&
-         !job.extras->unique.empty();
-}
 
 void search_successes(Turn& turn, JobStorage& storage, const std::vector<Result<JobPtr>>& jobs,
                       const FoundRefusals& done) {
@@ -49,13 +39,13 @@ void search_successes(Turn& turn, JobStorage& storage, const std::vector<Result<
     if (!fetched) continue;
     const JobPtr keyed = with_late_keys(**fetched, view.queues->tasks());
     const JobPtr& job = keyed ? keyed : *fetched;
-    if (!may_have_been_repeated(*job)) continue;
+    if (!is_open_work(*job) || job->extras->unique.empty()) continue;
     auto name = UniqueKeys::name_of(job->topic, job->extras->unique);
     // The holder could succeed after the search has passed it.
     if (const auto holder = storage.unique_keys().find(name, turn); holder && holder->id != job->id)
       matcher->refusals.emplace(job->number, key_is_held(*job, holder->id));
     filter.topic = matcher->failed.empty() || filter.topic == job->topic ? job->topic : "";
-    matcher->failed.emplace(std::move(name), KeyMatcher::Failed{job->id, job->number, job->added});
+    matcher->failed.emplace(std::move(name), KeyMatcher::Failed{job->id, AddOrder(*job)});
     oldest = std::min(oldest, job->number);
   }
   if (matcher->failed.empty()) return done(turn, {});
@@ -65,7 +55,7 @@ void search_successes(Turn& turn, JobStorage& storage, const std::vector<Result<
   });
   const auto end = [matcher, done](Turn& later, const Result<FoundJobs>& read) {
     for (const auto& [name, job] : matcher->failed) {
-      if (!read) matcher->refusals.emplace(job.number, read.error());
+      if (!read) matcher->refusals.emplace(job.order.number, read.error());
     }
     done(later, std::move(matcher->refusals));
   };
@@ -79,6 +69,17 @@ void search_successes(Turn& turn, JobStorage& storage, const std::vector<Result<
 }
 
 }  // namespace
+
+bool is_open_work(const Job& job) {
+  return is_terminal(job.state) && job.state != JobState::kSucceeded && !job.extended->retried_as &&
+         !job.extended->removed && job.extended->done_by.is_zero();
+}
+
+Error work_is_done(const JobId& job, const JobId& success) {
+  return {Code::kInvalid, "cannot retry job " + job.hex() + ": the later job " + success.hex() +
+                              " has succeeded with the same unique key; remove the failed job, or "
+                              "add a new job to do the work again"};
+}
 
 Error key_is_held(const Job& job, const JobId& holder) {
   return {Code::kInvalid,

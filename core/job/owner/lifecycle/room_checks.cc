@@ -58,9 +58,8 @@ Result<void> check_workflow_fits(std::span<NewJob> jobs, std::size_t index,
   for (NewJob& job : jobs.subspan(index + 1)) {
     if (job.step->distance == 0) break;
     apply_task(job, table);
-    const std::string& named = job.extras->queue;
-    if (!job.step->wait && (named.empty() || table.find(named) != nullptr))
-      ++by_queue[table.of(job.topic, named).name];
+    if (!job.step->wait && !names_unknown_queue(job, table))
+      ++by_queue[table.of(job.topic, job.extras->queue).name];
   }
   for (const auto& [name, parts] : by_queue) {
     const QueueSpec& spec = *table.find(std::string(name));

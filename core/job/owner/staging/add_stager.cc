@@ -24,7 +24,8 @@ bool are_alike(const NewJob& job, const NewJob& next) {
   const auto fields = [](const NewJob& one) {
     const JobExtras& extras = *one.extras;
     return std::tie(one.topic, one.priority, one.level, one.not_before, extras.queue, extras.key,
-                    extras.key_until, extras.delay, extras.expires, extras.expires_in);
+                    extras.key_until, extras.delay, extras.expires, extras.expires_in,
+                    one.has_queue_of_task);
   };
   return is_plain(job) && is_plain(next) && fields(job) == fields(next) &&
          job.id.has_value() == next.id.has_value() &&

@@ -247,6 +247,7 @@ void JobImporter::add_finished(Turn& turn, Job& job, StoreTime stamp) {
   job.stamp = stamp;
   storage_.caller_ids().added(job.id);
   storage_.journal().add(turn, job);
+  finisher_.failed_keys().on_finished(turn, job);
 }
 
 // Returns false if the job was dropped, because another job of its cluster queue holds its key. In
