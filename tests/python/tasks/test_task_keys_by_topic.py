@@ -236,3 +236,20 @@ def test_a_job_joins_the_queue_of_its_task_when_that_queue_returns(app, node):
     node.consume("shop.charge", lambda job: runs.append(job.id), 4)
     wait_for(lambda: runs)
     assert runs[0] == first.id
+
+
+@pytest.mark.parametrize("has_succeeded", [False, True])
+def test_a_late_duplicate_is_not_retried_after_its_holders_success(app, node, has_succeeded):
+    window = {"unique": "8", "unique_for": "1h"} if has_succeeded else {}
+    holder = node.jobs.add("shop.charge", {"order": 8, "cents": 100}, **window)
+    if has_succeeded:
+        consumer = node.consume("shop.charge", lambda job: None)
+        holder.result(DEADLINE)
+        consumer.stop()
+    duplicate = node.jobs.add("shop.charge", {"order": 8, "cents": 120})
+    declare(app, node, unique="{order}", **({"unique_for": "1h"} if has_succeeded else {}))
+    wait_for(lambda: duplicate.info().state == "ERROR")
+    node.consume("shop.charge", lambda job: None)
+    holder.result(DEADLINE)
+    with pytest.raises(headrace.Invalid, match="has succeeded with the same unique key"):
+        duplicate.retry()

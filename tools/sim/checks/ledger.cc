@@ -17,64 +17,63 @@ std::string named(const wire::Token& token) {
 }  // namespace
 
 const char* name_of(Check check) {
-  static constexpr std::array<const char*, kChecks> kNames = {
-      "nothing acknowledged is lost",
-      "one outcome a job",
-      "never above the high mark",
-      "nothing before its commit",
-      "all done in the end",
-      "nothing runs needlessly",
-      "deliveries are bounded",
-      "calls are answered rightly",
-      "jobs arrive whole",
-      "views converge",
-      "silence at rest",
-      "frames are well formed",
-      "shared records converge",
-      "no acknowledged change is lost",
-      "events come once and in order",
-      "events come only where wanted",
-      "events reach whom the rules name",
-      "requests end once, with their answers",
-      "keys keep their order",
-      "only who crashes is charged",
-      "durable events are accounted for",
-      "rows are stored once and in order",
-      "rows are handled, again only with cause",
-      "transactions are all or none",
-      "streams diverge only by a restore",
-      "attempts are charged where due",
-      "outboxes and inboxes drain",
-      "limits hold over the cluster",
-      "a time fires once",
-      "a time fires when it may",
-      "no time is missing",
-      "invariants hold after each turn",
-      "a broken worker ruins no job",
-      "a replica set has one primary",
-      "a quorum keeps the set running",
-      "an active job has a worker",
-      "replicas are equal at rest",
-      "stalls are reported, and only stalls",
-      "a client's acknowledged adds are kept",
-      "a client's adds are stored once",
-      "a client's adds keep their order",
-      "no parent starts early",
-      "parents see the recorded outcomes",
-      "every workflow finishes",
-      "no parent is reported as stuck",
-      "no outcome is left behind",
-      "stores and leaves see each other",
-      "a farm works again after a failover",
-      "each worker gets jobs again",
-      "leases end during an absence",
-      "slow links carry no copies",
-      "stops and retries cover whole workflows",
-      "a stop by filter misses no job",
-      "a stop by filter starts no parent",
-      "unique keys follow their jobs",
-      "no warning before its time limit",
-      "results are returned whole"};
+  static constexpr std::array<const char*, kChecks> kNames = {"nothing acknowledged is lost",
+                                                              "one outcome a job",
+                                                              "never above the high mark",
+                                                              "nothing before its commit",
+                                                              "all done in the end",
+                                                              "nothing runs needlessly",
+                                                              "deliveries are bounded",
+                                                              "calls are answered rightly",
+                                                              "jobs arrive whole",
+                                                              "views converge",
+                                                              "silence at rest",
+                                                              "frames are well formed",
+                                                              "shared records converge",
+                                                              "no acknowledged change is lost",
+                                                              "events come once and in order",
+                                                              "events come only where wanted",
+                                                              "events reach whom the rules name",
+                                                              "requests end once, with their answers",
+                                                              "keys keep their order",
+                                                              "only who crashes is charged",
+                                                              "durable events are accounted for",
+                                                              "rows are stored once and in order",
+                                                              "rows are handled, again only with cause",
+                                                              "transactions are all or none",
+                                                              "streams diverge only by a restore",
+                                                              "attempts are charged where due",
+                                                              "outboxes and inboxes drain",
+                                                              "limits hold over the cluster",
+                                                              "a time fires once",
+                                                              "a time fires when it may",
+                                                              "no time is missing",
+                                                              "invariants hold after each turn",
+                                                              "a broken worker ruins no job",
+                                                              "a replica set has one primary",
+                                                              "a quorum keeps the set running",
+                                                              "an active job has a worker",
+                                                              "replicas are equal at rest",
+                                                              "stalls are reported, and only stalls",
+                                                              "a client's acknowledged adds are kept",
+                                                              "a client's adds are stored once",
+                                                              "a client's adds keep their order",
+                                                              "no parent starts early",
+                                                              "parents see the recorded outcomes",
+                                                              "every workflow finishes",
+                                                              "no parent is reported as stuck",
+                                                              "no outcome is left behind",
+                                                              "stores and leaves see each other",
+                                                              "a farm works again after a failover",
+                                                              "each worker gets jobs again",
+                                                              "leases end during an absence",
+                                                              "slow links carry no copies",
+                                                              "stops and retries cover whole workflows",
+                                                              "a stop by filter misses no job",
+                                                              "a stop by filter starts no parent",
+                                                              "unique keys follow their jobs",
+                                                              "no warning before its time limit",
+                                                              "results are returned whole"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -171,23 +170,19 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
 void Ledger::duplicate(Tag tag) {
   const Tracked& tracked = job(tag);
   const auto has_moved_with_key = [&](const Tracked& other) {
-    return other.handed_over && other.adder == tracked.adder &&
-           other.plan.unique == tracked.plan.unique;
+    return other.handed_over && other.adder == tracked.adder && other.plan.unique == tracked.plan.unique;
   };
-  if (!is_shared(tracked) && std::ranges::any_of(jobs_, has_moved_with_key))
-    evaluated({Check::kUniqueKeys});
+  if (!is_shared(tracked) && std::ranges::any_of(jobs_, has_moved_with_key)) evaluated({Check::kUniqueKeys});
   refused(tag);
 }
 
 void Ledger::refused(Tag tag) {
-  if (job(tag).call != AddState::kAsked)
-    broken(Check::kAnswers, named(tag) + " was answered twice");
+  if (job(tag).call != AddState::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
   job(tag).call = AddState::kRefused;
 }
 
 void Ledger::unknown(Tag tag) {
-  if (job(tag).call != AddState::kAsked)
-    broken(Check::kAnswers, named(tag) + " was answered twice");
+  if (job(tag).call != AddState::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
   job(tag).call = AddState::kUnknown;
 }
 
@@ -207,8 +202,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
   activities_.push_back({tag, machine_of(to)});
   evaluated({Check::kDeliveries, Check::kOneOutcome});
   job::Terms terms;
-  if (!item.terms.empty() && !call::from_bytes(item.terms, terms))
-    broken(Check::kProtocol, "terms cannot be read");
+  if (!item.terms.empty() && !call::from_bytes(item.terms, terms)) broken(Check::kProtocol, "terms cannot be read");
   const auto place = terms.place != 0 ? terms.place : item.token.number;
   if (terms.granted != 0) ++travelled_["jobs granted"];
   if (place != item.token.number) ++travelled_["jobs in a shared place"];
@@ -257,11 +251,9 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
     const auto end = ends_.find(token);
     if (end == ends_.end()) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
-    } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack &&
-               !tracked.plan.repeats) {
+    } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
-      if (tracked.ends.size() > 1 && !excuses(Exemption::kWeakLevel, tracked.may_be_undone) &&
-          !excuses_copies(tracked)) {
+      if (tracked.ends.size() > 1 && !excuses(Exemption::kWeakLevel, tracked.may_be_undone) && !excuses_copies(tracked)) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
                                        std::string(to_string(level)) +
                                        " has two accepted ends, the second is " + named(token));
@@ -316,12 +308,10 @@ void Ledger::process_ended(MachineNumber machine, bool power) {
   out_of_touch(machine);
   std::erase_if(runs_, [&](const auto& run) { return run.second.machine == machine; });
   for (auto& tracked : jobs_) {
-    if (tracked.call == AddState::kAsked && tracked.adder == machine)
-      tracked.call = AddState::kUnknown;
+    if (tracked.call == AddState::kAsked && tracked.adder == machine) tracked.call = AddState::kUnknown;
     // Of a job that was never told of, the owner may be anybody.
     if (tracked.owner && *tracked.owner != machine) continue;
-    tracked.disturbed |=
-        tracked.early && !shadows_[machine]->synced().dispatched.contains(*tracked.early);
+    tracked.disturbed |= tracked.early && !shadows_[machine]->synced().dispatched.contains(*tracked.early);
     if (tracked.call == AddState::kNone) continue;
     if (tracked.plan.level == Level::kMemory) tracked.may_be_lost = tracked.may_be_undone = true;
   }
@@ -329,8 +319,7 @@ void Ledger::process_ended(MachineNumber machine, bool power) {
 }
 
 void Ledger::note_unsynced_jobs(MachineNumber machine) {
-  const Shadow::Image &written = shadows_[machine]->written(),
-                      &synced = shadows_[machine]->synced();
+  const Shadow::Image &written = shadows_[machine]->written(), &synced = shadows_[machine]->synced();
   for (const auto& [number, row] : written.jobs) {
     const auto tag = written.tags.find(number);
     if (tag == written.tags.end() || tag->second == 0 || tag->second > jobs_.size()) continue;
@@ -379,8 +368,7 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   const Tracked& tracked = job(tag);
   evaluated({Check::kNothingLost, Check::kAllDone});
   if (!info) {
-    if (!excuses(Exemption::kWeakLevel, tracked.may_be_lost))
-      missing(tracked, "in the end: " + info.error().message);
+    if (!excuses(Exemption::kWeakLevel, tracked.may_be_lost)) missing(tracked, "in the end: " + info.error().message);
     return;
   }
   if (!is_terminal(info->state)) {

@@ -1,8 +1,8 @@
 #include "tools/sim/checks/shadow.h"
 
 #include "core/base/check.h"
-#include "core/job_store/rows.h"
 #include "core/job_store/segment.h"
+#include "core/job_store/rows.h"
 
 namespace headrace::sim {
 
@@ -48,9 +48,7 @@ void Shadow::apply(Image& image, const WriteBatch& batch, const OnRow& on_row) {
              [&](BytesView key) {
                const auto first = keys::parse_contents(key);
                if (!first) return;
-               std::erase_if(image.jobs, [&](const auto& job) {
-                 return image.contents.at(job.first).first == *first;
-               });
+               std::erase_if(image.jobs, [&](const auto& job) { return image.contents.at(job.first).first == *first; });
              });
 }
 
@@ -100,8 +98,7 @@ WriteBatch Shadow::row_of(const job::Standing& job) {
   wire::Writer(row).boolean(false);
   job::append_entry(row, job.number, entry);
   WriteBatch batch;
-  record::put(batch, keys::standings({job::segment_of(job.number), UINT64_MAX}),
-              job::kRecordVersion, row);
+  record::put(batch, keys::standings({job::segment_of(job.number), UINT64_MAX}), job::kRecordVersion, row);
   return batch;
 }
 

@@ -24,7 +24,7 @@ class Shadow final {
     JobState state = JobState::kQueued;
     std::uint64_t serial = 0;  // of the row that has its standing
     Bytes body;
-    bool moved = false;                     // to another owner
+    bool moved = false;  // to another owner
     bool retried = false, stopped = false;  // A finished root notes the stop of its parts.
     bool done_by_other = false;             // See ExtendedState::done_by.
   };
@@ -32,8 +32,7 @@ class Shadow final {
     std::unordered_map<std::uint64_t, Row> jobs;            // by number
     std::unordered_map<std::uint64_t, wire::Token> active;  // the dispatch on record
     std::unordered_map<JobId, std::uint64_t> numbers;
-    std::unordered_map<std::uint64_t, std::pair<std::uint64_t, JobId>>
-        contents;                                 // row and id, by number
+    std::unordered_map<std::uint64_t, std::pair<std::uint64_t, JobId>> contents;  // row and id, by number
     std::unordered_map<std::uint64_t, Tag> tags;  // By number. A purged job may have none.
     // Ever on record here: dispatches, and completions that were accepted.
     std::set<wire::Token> dispatched, answered;

@@ -99,9 +99,11 @@ bool FailedKeys::mark(Turn& turn, const JobPtr& job, const Success& success) {
   const std::string& unique = job->extras->unique;
   const bool has_key = unique.empty() ? job->topic == UniqueKeys::topic_of(success.key)
                                       : UniqueKeys::name_of(job->topic, unique) == success.key;
-  if (!has_key || !AddOrder(*job).precedes(success.order) ||
-      outgoing_.contains_finished(job->number))
-    return false;
+  // LateKeys ends a duplicate like this, and the key's holder may be the older job.
+  const bool is_duplicate =
+      job->state == JobState::kError && !job->extended->late_keys->unique.empty();
+  const bool is_done = is_duplicate || AddOrder(*job).precedes(success.order);
+  if (!has_key || !is_done || outgoing_.contains_finished(job->number)) return false;
   job->extended.edit().done_by = success.id;
   storage_.write(turn, *job);
   fetcher_.on_changed(job);

@@ -181,6 +181,8 @@ void LateKeys::end_duplicate(Turn& turn, const JobPtr& job, const Rival& rival) 
     storage_.workflows().on_duplicate(turn, *job);
     return finisher_.cancel_waiting(turn, job, JobState::kDropped, why);
   }
+  if (rival.job && rival.job->state == JobState::kSucceeded)
+    job->extended.edit().done_by = rival.id;
   finisher_.cancel_waiting(
       turn, job, JobState::kError,
       why + ", but its arguments may differ; remove this job, or retry it if that job fails");

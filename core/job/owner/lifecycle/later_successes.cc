@@ -76,7 +76,7 @@ bool is_open_work(const Job& job) {
 }
 
 Error work_is_done(const JobId& job, const JobId& success) {
-  return {Code::kInvalid, "cannot retry job " + job.hex() + ": the later job " + success.hex() +
+  return {Code::kInvalid, "cannot retry job " + job.hex() + ": job " + success.hex() +
                               " has succeeded with the same unique key; remove the failed job, or "
                               "add a new job to do the work again"};
 }
