@@ -24,6 +24,7 @@ bool covers(const TopicPattern& pattern, std::string_view topic) {
 void Destinations::begin_delays() {
   backlogs_ = {};
   lasting_.reset();
+  awaited_queues_.clear();
   read_at_ = {};
 }
 
@@ -85,16 +86,25 @@ Result<bool> Destinations::refresh_queues(Node& node, MonoTime now) {
   return std::exchange(routes_, routes) != routes;
 }
 
-std::string Destinations::queue_of(const JobSpec& job) const {
-  if (!queues_) return order_ == RelayOrder::kTable ? "queue " + job.queue : "all queues";
-  if (!job.queue.empty()) return queues_->find(job.queue) ? "queue " + job.queue : "unknown queues";
+std::string Destinations::queue_of(const JobSpec& job, const std::string& named) const {
+  if (!queues_) return order_ == RelayOrder::kTable ? "queue " + named : "all queues";
+  if (!named.empty()) return queues_->find(named) ? "queue " + named : "unknown queues";
   const job::TaskOptions* task = queues_->tasks().find(job.topic, job.tags);
   return "queue " + queues_->of(job.topic, task ? task->queue : "").name;
 }
 
-bool Destinations::is_in_table_order(const JobSpec& job) const {
-  return order_ == RelayOrder::kTable && (job.queue.empty() || job.queue == job::kDefaultQueue ||
-                                          (lasting_ && lasting_->contains(job.queue)));
+bool Destinations::has_lasted(const std::string& queue) const {
+  return queue.empty() || queue == job::kDefaultQueue || (lasting_ && lasting_->contains(queue));
+}
+
+void Destinations::note_keys(std::span<const Row> rows) {
+  for (const Row& row : rows) {
+    if (!row.item) continue;
+    for (const JobSpec* job : jobs_of(row)) {
+      if (!job->key.empty() && !has_lasted(job->queue))
+        awaited_queues_.try_emplace(job->topic, row.key.seq, job->queue);
+    }
+  }
 }
 
 std::set<std::string> Destinations::backlogs_of(const DurableEvent& event) const {
@@ -117,7 +127,11 @@ std::set<std::string> Destinations::of(const Row& row) const {
   }
   std::set<std::string> names;
   for (const JobSpec* job : jobs_of(row)) {
-    if (!is_in_table_order(*job)) names.insert(queue_of(*job));
+    const auto awaited = awaited_queues_.find(job->topic);
+    const bool follows = job->queue.empty() && awaited != awaited_queues_.end() &&
+                         awaited->second.first < row.key.seq;
+    const std::string& queue = follows ? awaited->second.second : job->queue;
+    if (order_ != RelayOrder::kTable || !has_lasted(queue)) names.insert(queue_of(*job, queue));
   }
   if (names.empty()) names.insert(order_ == RelayOrder::kTable ? "the table" : "events");
   return names;

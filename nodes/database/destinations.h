@@ -7,6 +7,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 
 #include "core/queue/queue_table.h"
 #include "headrace/database.h"
@@ -25,6 +26,9 @@ class Destinations final {
   void begin_delays();
   // Reads the node's state again, at most once a second. Blocks. True: rows may have other destinations.
   Result<bool> refresh(Node& node, MonoTime now);
+  // Call this with the rows of each scan. If a job with an ordering key waits for its queue, the later
+  // jobs of its topic that name no queue wait behind it, because their task may put them in that queue.
+  void note_keys(std::span<const Row> rows);
   // Returns names for messages, such as "queue reports". An invalid row has no destination.
   std::set<std::string> of(const Row& row) const;
 
@@ -39,8 +43,8 @@ class Destinations final {
 
   Result<bool> refresh_queues(Node& node, MonoTime now);
   Result<bool> refresh_backlogs(Node& node, MonoTime now);
-  std::string queue_of(const JobSpec& job) const;
-  bool is_in_table_order(const JobSpec& job) const;
+  std::string queue_of(const JobSpec& job, const std::string& named) const;
+  bool has_lasted(const std::string& queue) const;
   std::set<std::string> backlogs_of(const DurableEvent& event) const;
 
   const RelayOrder order_;
@@ -48,6 +52,8 @@ class Destinations final {
   job::QueueTablePtr queues_;  // Null if the node's role may not read the queues.
   // The queues that every refresh has found since begin_delays().
   std::optional<std::set<std::string>> lasting_;
+  std::map<std::string, std::pair<Seq, std::string>>
+      awaited_queues_;   // By topic, with the first row.
   Value::Array routes_;  // The options that decide the queue of a job.
   MonoTime read_at_{};
 };

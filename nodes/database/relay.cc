@@ -304,6 +304,7 @@ Result<Pass> Relay::scan(Seq from) {
   if (is_cut && batch->rows.empty()) return Pass{Left::kHeld};
   Seq end = (is_cut ? batch->rows.back().key.seq : last) + 1;
   if (end > last && delays_->has_work(last)) moved_ = mono_now();
+  destinations_.note_keys(batch->rows);
   delays_->select(batch->rows, destinations_);
   std::size_t relayed = 0;
   if (!batch->rows.empty()) {
@@ -405,8 +406,10 @@ Result<void> Relay::deliver(const Batch& batch, Result<void>& taken,
                       ", which will be relayed again");
   }
   was_refused_ = !taken && unmarked_.size() == before;
-  if (!was_refused_) refused_since_.reset();
-  if (!taken && !refused_since_) refused_since_ = began;
+  // A standby's node lacks the queue too, and a takeover would divide one key's jobs between two stores.
+  const bool is_nodes_fault = !taken && taken.error().reason != Reason::kNoSuchQueue;
+  if (!was_refused_ || !is_nodes_fault) refused_since_.reset();
+  if (is_nodes_fault && !refused_since_) refused_since_ = began;
   return kept;
 }
 

@@ -125,6 +125,20 @@ def test_rows_wait_in_order_for_their_queue_and_delay_no_other_row(each):
         relay.has(4, 5, 1, 2, 3, 6, 7)
 
 
+def test_a_job_by_topic_waits_behind_a_job_of_its_topic_that_has_a_key(each):
+    @each(SQLITE, ["table", "destination"])
+    def _(shop, order):
+        shop.create()
+        relay, db = shop.relay(order=order, batch=2), shop.session()
+        write(db, ("work", 0))
+        write(db, ("work", 1), queue="late", key="ada")
+        write(db, ("work", 2), ("other", 3))
+        write(db, ("work", 4), queue="late", key="ada")
+        relay.has(0, 3)
+        relay.node.queues["late"].set()
+        relay.has(0, 3, 1, 2, 4)
+
+
 def test_once_relays_the_other_destinations_before_it_raises(each):
     @each(SQLITE)
     def _(shop):

@@ -52,6 +52,23 @@ def test_a_standby_takes_over_from_a_node_whose_queue_is_full(each):
         shop.relay(lease=1).has(1, 2)
 
 
+@pytest.mark.ci
+def test_a_relay_keeps_its_lease_while_a_row_waits_for_a_queue(each):
+    @each(SQLITE)
+    def _(shop):
+        shop.create()
+        first, db = shop.relay(lease=2), shop.session()
+        outbox.add(db, "work", {"n": 0}, queue="late")
+        db.commit()
+        first.says("there is no queue 'late'")
+        standby = shop.relay(lease=2)
+        for n in range(1, 4):
+            time.sleep(2)
+            shop.add(n)
+            wait_for(lambda: len(first.jobs() + standby.jobs()) == n)  # noqa: B023 - called at once
+        assert first.jobs() == [1, 2, 3]
+
+
 # --- SQLite is restored from a backup.
 
 BACKUP_API = """import sqlite3, sys
