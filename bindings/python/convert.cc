@@ -81,6 +81,20 @@ ParamSet map_at(py::handle object, const Where& where) {
   return where.keeps_order ? ParamSet::with_order(std::move(params)) : ParamSet(std::move(params));
 }
 
+// A module that the program has not imported cannot have made the object.
+bool is_instance_of(py::handle object, const char* module, const char* type) {
+  const py::handle imported = PyDict_GetItemString(PyImport_GetModuleDict(), module);
+  return imported && py::isinstance(object, py::getattr(imported, type, py::tuple()));
+}
+
+// Whether a bool, an int or a float holds this scalar of numpy exactly.
+bool is_numpy_number(py::handle object) {
+  if (!is_instance_of(object, "numpy", "generic")) return false;
+  const auto dtype = object.attr("dtype");
+  return std::string_view("biuf").find(dtype.attr("kind").cast<char>()) != std::string_view::npos &&
+         dtype.attr("itemsize").cast<std::size_t>() <= sizeof(double);
+}
+
 Value value_at(py::handle object, const Where& where) {
   if (where.depth > limits::kValueDepth) {
     refuse(where, "nested deeper than " + std::to_string(limits::kValueDepth));
@@ -98,6 +112,7 @@ Value value_at(py::handle object, const Where& where) {
   }
   if (is_datetime(object)) return Value(to_time(object, where.text()));
   if (py::isinstance<Ext>(object)) return Value(object.cast<const Ext&>());
+  if (is_numpy_number(object)) return value_at(object.attr("item")(), where);
   refuse(where, "unsupported type " + type_of(object) +
                     "; use None, bool, int, float, str, bytes, list, dict, an aware datetime or "
                     "headrace.Ext");
@@ -241,6 +256,8 @@ Buffer::Buffer(py::handle object) {
     view_ = {PyBytes_AS_STRING(raw), static_cast<std::size_t>(PyBytes_GET_SIZE(raw))};
     return;
   }
+  if (PyType_HasFeature(Py_TYPE(raw), Py_TPFLAGS_HEAPTYPE) && is_instance_of(object, "numpy.ma", "MaskedArray"))
+    raise_invalid("payload: a masked array would lose its mask; pass array.filled(value), or send the mask too");
   if (PyObject_GetBuffer(raw, &buffer_, PyBUF_ND | PyBUF_FORMAT) == 0) {
     if (buffer_.format != nullptr && format_has_objects(buffer_.format)) {
       PyBuffer_Release(&buffer_);
@@ -253,11 +270,19 @@ Buffer::Buffer(py::handle object) {
     if (py::getattr(dtype, "hasobject", py::none()).ptr() == Py_True) refuse_objects();
     if (PyObject_GetBuffer(raw, &buffer_, PyBUF_SIMPLE) != 0) {
       PyErr_Clear();
-      raise_invalid("payload: expected bytes or another contiguous buffer, found " +
-                    type_of(object));
+      copy(object);
     }
   }
   view_ = {static_cast<const char*>(buffer_.buf), static_cast<std::size_t>(buffer_.len)};
+}
+
+// For an array with gaps, or in another order. The copy has the elements in row-major order.
+void Buffer::copy(py::handle object) {
+  if (PyMemoryView_Check(object.ptr()) && format_has_objects(object.attr("format").cast<std::string>()))
+    refuse_objects();
+  if (!PyMemoryView_Check(object.ptr()) && !is_instance_of(object, "numpy", "ndarray"))
+    raise_invalid("payload: expected bytes, an array or another contiguous buffer, found " + type_of(object));
+  if (PyObject_GetBuffer(object.attr("tobytes")().ptr(), &buffer_, PyBUF_SIMPLE) != 0) throw py::error_already_set();
 }
 
 Buffer::~Buffer() {

@@ -2,7 +2,7 @@
 // the path (`params.size.x`).
 //
 //   None, bool, int within 64 bit, float, str, bytes (bytearray, memoryview), list (tuple), dict
-//   with str keys, aware datetime, headrace.Ext
+//   with str keys, aware datetime, headrace.Ext, and the bools and numbers of numpy
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -67,7 +67,7 @@ std::optional<Millis> to_millis_or_none(py::handle object, const char* what);
 // For a call that begins now. None means `usual` from the last progress.
 Deadline to_deadline(py::handle timeout, Millis usual = timers::kCallTimeout);
 
-// The bytes of any buffer, uncopied for as long as this lives.
+// The bytes of any buffer, for as long as this lives. Only a buffer that is not contiguous is copied.
 class Buffer {
  public:
   explicit Buffer(py::handle object);
@@ -77,6 +77,8 @@ class Buffer {
   std::string_view view() const { return view_; }
 
  private:
+  void copy(py::handle object);
+
   std::string_view view_;
   Py_buffer buffer_{};  // .obj is null if there is nothing to release
 };

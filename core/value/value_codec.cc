@@ -77,7 +77,13 @@ class Encoder final {
   }
 
   bool put(const Value& value) {
-    return has_room(1) && value.visit([this](const auto& held) { return put(held); });
+    return has_room(1) && value.visit([&](const auto& held) {
+      if constexpr (std::same_as<decltype(held), const WallTime&>) {
+        return put_time(held, value.nanoseconds());
+      } else {
+        return put(held);
+      }
+    });
   }
   bool put(std::monostate) { return pack_.pack_nil(), true; }
   bool put(bool value) { return value ? pack_.pack_true() : pack_.pack_false(), true; }
@@ -111,7 +117,7 @@ class Encoder final {
     put_ext(ext.type, ext.data);
     return true;
   }
-  bool put(WallTime time);
+  bool put_time(WallTime time, Nanos beyond);
   bool put(const Value::Array& array);
   bool put(const ParamSet& map);
   void put_ext(std::int8_t type, BytesView body) {
@@ -135,7 +141,7 @@ Bytes big_endian(std::uint64_t value, unsigned bytes) {
   return out;
 }
 
-bool Encoder::put(WallTime time) {
+bool Encoder::put_time(WallTime time, Nanos beyond) {
   const auto micros = time.time_since_epoch().count();
   auto seconds = micros / kMicrosPerSecond;
   auto rest = micros % kMicrosPerSecond;
@@ -143,7 +149,7 @@ bool Encoder::put(WallTime time) {
     rest += kMicrosPerSecond;
     --seconds;
   }
-  const auto nanos = static_cast<std::uint64_t>(rest) * 1000;
+  const auto nanos = static_cast<std::uint64_t>(rest * 1000 + beyond.count());
   const auto unsigned_seconds = static_cast<std::uint64_t>(seconds);
   if (nanos == 0 && unsigned_seconds >> 32 == 0) {
     put_ext(kTimestamp, big_endian(unsigned_seconds, 4));
@@ -190,7 +196,7 @@ std::uint64_t from_big_endian(BytesView bytes) {
 }
 
 // The three layouts of extension -1; nothing if it is none of them or no WallTime can hold it.
-std::optional<WallTime> decode_timestamp(BytesView body) {
+std::optional<Value> decode_timestamp(BytesView body) {
   std::int64_t seconds = 0;
   std::uint64_t nanos = 0;
   if (body.size() == 4) {
@@ -207,7 +213,8 @@ std::optional<WallTime> decode_timestamp(BytesView body) {
   }
   constexpr auto kLast = WallTime::duration::max().count() / kMicrosPerSecond;
   if (nanos > 999'999'999 || seconds >= kLast || seconds <= -kLast) return std::nullopt;
-  return WallTime{Micros{seconds * kMicrosPerSecond + static_cast<std::int64_t>(nanos / 1000)}};
+  const WallTime time{Micros{seconds * kMicrosPerSecond + static_cast<std::int64_t>(nanos / 1000)}};
+  return Value::of_time(time, Nanos{nanos % 1000});
 }
 
 // Builds a Value as msgpack's parser walks the bytes. A visitor instead of msgpack's own objects,

@@ -4,6 +4,7 @@
 #include <future>
 #include <sstream>
 
+#include "core/value/value_codec.h"
 #include "headrace/client.h"
 #include "headrace/testing.h"
 #include "tests/system/node_support.h"
@@ -242,6 +243,21 @@ TEST_CASE("A channel does not send what the padding of a struct holds") {
   CHECK(Channel<Gapped>("t").durable(value).payload == Bytes("s\0\0\0ssss", 8));
 }
 #endif
+
+TEST_CASE("A time point keeps its nanoseconds, and a coarser type reads it too") {
+  using Time = std::chrono::sys_time<Nanos>;
+  for (const Nanos since : {Nanos{1'800'000'000'123'456'789}, Nanos{-1}, Nanos{0}, Nanos::max()}) {
+    const Value arrived = decode_value(encode(pack(Time{since})).value()).value();
+    CHECK(unpack<Time>(arrived) == Time{since});
+    CHECK(unpack<WallTime>(arrived) == std::chrono::floor<Micros>(Time{since}));
+  }
+}
+
+TEST_CASE("A channel skips the fields that it does not know, also inside a field") {
+  const ParamSet newer{{"pixels", Value::Array{}}, {"gain", 2}};
+  CHECK(Codec<Picture>::decode(newer, {}));
+  CHECK_FALSE(unpack<Picture>(newer));
+}
 
 TEST_CASE("A durable event of another type becomes DEAD at once, and the log says why") {
   Slot<std::string> log;

@@ -23,7 +23,7 @@ Seconds = Union[float, timedelta, str]
 Params = Mapping[str, Any]
 """Named values. See docs/guides/python.md for the types that a value can have."""
 Payload = Union["Buffer", _Array]
-"""Bulk data: `bytes`, or any other contiguous buffer, such as an array."""
+"""Bulk data: `bytes`, an array or another buffer. An array is sent in row-major order."""
 Level = Literal["disk", "os", "memory"]
 """A durability level, explained in docs/guarantees.md."""
 JobState = Literal[

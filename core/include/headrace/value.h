@@ -83,6 +83,17 @@ class Value final {
   Value(ParamSet map) : data_(std::move(map)) {}
   Value(std::initializer_list<Param> map) : data_(ParamSet(map)) {}
   Value(WallTime time) : data_(time) {}
+  // A time with nanoseconds. Only nanoseconds(), operator== and the encoding see more than its
+  // microseconds.
+  static Value of_time(WallTime time, Nanos rest) {
+    const auto whole = std::chrono::floor<Micros>(rest);
+    Value value(time + whole);
+    value.nanoseconds_ = static_cast<std::uint16_t>((rest - whole).count());
+    return value;
+  }
+  static Value of_time(std::chrono::sys_time<Nanos> time) {
+    return of_time(std::chrono::time_point_cast<Micros>(time), time.time_since_epoch() % Micros{1});
+  }
   Value(Ext ext) : data_(std::move(ext)) {}
   template <typename T>
     requires(std::same_as<T, char> || std::same_as<T, wchar_t> || std::same_as<T, char8_t> ||
@@ -112,6 +123,7 @@ class Value final {
   Result<const ParamSet*> as_map() const;
   Result<WallTime> as_time() const;
   Result<const Ext*> as_ext() const;
+  Nanos nanoseconds() const { return Nanos{nanoseconds_}; }  // What a time has beyond as_time().
 
   // Like the functions above, selected by type. T is bool, any integer type (kInvalid if the number
   // does not fit), double, std::string or std::string_view (text), Blob (bytes), Value::Array,
@@ -149,7 +161,8 @@ class Value final {
   Result<T> as_integer() const;
   tl::unexpected<Error> mismatch(std::string_view expected) const;
 
-  Data data_;
+  [[no_unique_address]] Data data_;  // The next member fits into its padding.
+  std::uint16_t nanoseconds_ = 0;
 };
 
 // One entry of a ParamSet.

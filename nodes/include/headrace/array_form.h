@@ -20,9 +20,14 @@ struct Path {
   std::optional<std::string_view> name{};  // Unset for an item of an array.
   std::size_t index = 0;
   const PayloadView* payload = nullptr;  // The payload of the event that is being read, if any.
+  bool skips_unknown_fields = false;
 
-  Path operator[](std::string_view child) const { return {this, child, 0, payload}; }
-  Path operator[](std::size_t child) const { return {this, {}, child, payload}; }
+  Path operator[](std::string_view child) const {
+    return {this, child, 0, payload, skips_unknown_fields};
+  }
+  Path operator[](std::size_t child) const {
+    return {this, {}, child, payload, skips_unknown_fields};
+  }
   tl::unexpected<Error> error(const std::string& why) const;
   template <typename T>
   Result<T> check(Result<T> result) const {

@@ -75,6 +75,7 @@ struct Codec {
 };
 
 // A described struct travels as parameters, which selectors can read. T::kType names the type.
+// A subscriber skips the fields that it does not know, so that a publisher can be upgraded first.
 // A channel uses the last two functions, with which large arrays travel in the payload.
 template <Described T>
 struct Codec<T> {
@@ -90,8 +91,8 @@ struct Codec<T> {
     return packing::write_within(value, limits::kParamsBytes, &arrays);
   }
   static Result<T> decode_shared(const ParamSet& params, const PayloadView& payload) {
-    return packing::Form<T>::read(params,
-                                  {.payload = payload.bytes().empty() ? nullptr : &payload});
+    return packing::Form<T>::read(params, {.payload = payload.bytes().empty() ? nullptr : &payload,
+                                           .skips_unknown_fields = true});
   }
 };
 

@@ -185,11 +185,17 @@ struct Form<std::chrono::duration<Rep, Period>> {
 template <typename Duration>
 struct Form<std::chrono::sys_time<Duration>> {
   using T = std::chrono::sys_time<Duration>;
+  static constexpr bool kHasNanos = std::same_as<Duration, Nanos>;
 
   static Value write(T value, Writer& /*writer*/) {
     const std::chrono::duration<long double> wide = value.time_since_epoch();
     if (wide >= Micros::max()) return WallTime::max();
-    return wide <= Micros::min() ? WallTime::min() : std::chrono::floor<Micros>(value);
+    if (wide <= Micros::min()) return WallTime::min();
+    if constexpr (kHasNanos) {
+      return Value::of_time(value);
+    } else {
+      return std::chrono::floor<Micros>(value);
+    }
   }
   static Result<T> read(const Value& value, const Path& path) {
     const auto time = to_time(value);
@@ -197,7 +203,11 @@ struct Form<std::chrono::sys_time<Duration>> {
     const std::chrono::duration<long double> wide = time->time_since_epoch();
     if (wide >= Duration::min() && wide <= Duration::max()) {
       const auto converted = std::chrono::time_point_cast<Duration>(*time);
-      if (converted == *time) return converted;
+      if constexpr (kHasNanos) {
+        if (converted <= T::max() - value.nanoseconds()) return converted + value.nanoseconds();
+      } else if (converted == *time) {
+        return converted;
+      }
     }
     return path.error("the C++ type cannot hold " + format_rfc3339(*time) + "; use WallTime");
   }
@@ -424,6 +434,7 @@ struct Form<T> {
   }
   static Result<T> read(const ParamSet& map, const Path& path) {
     for (const Param& given : map) {
+      if (path.skips_unknown_fields) break;
       bool is_known = given.name.starts_with('$');
       each_field([&](const auto& one) { is_known = is_known || one.name == given.name; });
       if (!is_known) return path[given.name].error("unknown field");

@@ -159,14 +159,17 @@ def test_an_ext_of_a_type_that_is_not_free_is_refused(number: int) -> None:
         headrace.Ext(number, b"")
 
 
-@pytest.mark.parametrize("payload", [b"bytes", bytearray(b"bytes"), memoryview(b"-bytes")[1:]])
+@pytest.mark.parametrize(
+    "payload",
+    [b"bytes", bytearray(b"bytes"), memoryview(b"-bytes")[1:], memoryview(b"b-y-t-e-s")[::2]],
+)
 def test_any_buffer_is_a_payload(node: headrace.Node, payload: Any) -> None:
     node.consume("echo", lambda job: bytes(job.payload))
     assert node.jobs.add("echo", payload=payload).result(30) == b"bytes"
 
 
-@pytest.mark.parametrize("payload", ["text", 5, None, memoryview(b"abcd")[::2]])
-def test_what_is_no_contiguous_buffer_is_no_payload(node: headrace.Node, payload: Any) -> None:
+@pytest.mark.parametrize("payload", ["text", 5, None])
+def test_what_is_no_buffer_is_no_payload(node: headrace.Node, payload: Any) -> None:
     with pytest.raises(headrace.Invalid, match="payload"):
         node.publish("t", payload=payload)
 

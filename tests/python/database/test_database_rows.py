@@ -16,6 +16,7 @@ import uuid
 from datetime import date, datetime, timedelta, timezone
 
 import headrace
+import numpy as np
 import pytest
 from databases import only
 from frameworks import LATER, linked, some_params
@@ -98,6 +99,7 @@ def test_unusual_values_are_taken_or_refused_as_by_jobs_add(db, node):
     values += [enum.IntEnum("Size", "S").S, enum.Enum("Colour", {"R": "r"}, type=str).R]
     values += [datetime.min.replace(tzinfo=zone) for zone in (UTC, west)]
     values += [datetime.max.replace(tzinfo=zone) for zone in (UTC, east)]
+    values += [np.int64(1), np.float32("inf"), np.bool_(True), np.complex64(1)]
     values += [Moment(2030, 1, 1, tzinfo=UTC), Ext(-128, b"x"), Ext(127, b"")]
     all_params = [{"v": value, **typed} for value in values for typed in ({}, {"t": b""})]
     handlers_get_the_same(db, node, [*all_params, types.MappingProxyType({"a": 1}), [], [1], ""])

@@ -3,7 +3,7 @@
 import asyncio
 import queue
 from dataclasses import dataclass, field, make_dataclass
-from typing import Any
+from typing import Any, Literal
 
 import headrace
 import numpy as np
@@ -168,3 +168,38 @@ def test_a_channel_works_in_asyncio(tmp_path):
             assert (numbers, frames.failed) == ([1, 2], 1)
 
     asyncio.run(asyncio.wait_for(main(), DEADLINE))
+
+
+def received(node, cls, params):
+    with node.subscribe("t") as events:
+        node.publish("t", params, headers={"content-type": "T"})
+        return Channel("t", cls, content_type="T").decode(events.next(DEADLINE))
+
+
+def test_a_subscriber_skips_unknown_fields_at_any_depth(node):
+    point = make_dataclass("Point", [("x", int)])
+    path = make_dataclass("Path", [("points", list[point | None])])
+    params = {"points": [{"x": 1, "y": 2}], "speed": 3}
+    assert received(node, path, params) == path([point(1)])
+
+
+def test_an_unknown_member_of_a_union_is_not_taken_for_one_with_fewer_fields(node):
+    point = make_dataclass("Point", [("x", int)])
+    stop = make_dataclass("Stop", [])
+    move = make_dataclass("Move", [("kind", Literal["move"]), ("to", point)])
+    order = make_dataclass("Order", [("step", stop | move)])
+    step = {"kind": "move", "to": {"x": 1, "y": 2}, "speed": 3}
+    assert received(node, order, {"step": step}) == order(move("move", point(1)))
+    with pytest.raises(headrace.Invalid, match="step"):
+        received(node, order, {"step": {"angle": 90}})
+
+
+def test_plain_events_take_numpys_numbers_and_arrays_with_gaps(node):
+    numbers = [np.float32(0.5), np.int64(-1), np.uint64(2**64 - 1), np.bool_(True)]
+    with node.subscribe("t") as events:
+        node.publish("t", {"v": numbers}, payload=DEPTH[:9].T)
+        event = events.next(DEADLINE)
+    assert repr(event.params["v"]) == repr([0.5, -1, 2**64 - 1, True])
+    assert event.payload == DEPTH[:9].T.tobytes()
+    with pytest.raises(headrace.Invalid, match="mask"):
+        node.publish("t", payload=np.ma.masked_less(DEPTH, 1))

@@ -8,6 +8,7 @@ from typing import Any
 import headrace
 import numpy as np
 import pytest
+from numpy._core._rational_tests import rational
 from numpy.typing import NDArray
 from task_support import echo_function, restored, stored, working
 
@@ -110,3 +111,22 @@ def test_the_refusals_of_large_data_point_to_a_recipe_that_works(node, tmp_path,
         for annotation, value in (pandas.DataFrame, table), (Any, table), (Any, np.ones(3_000_000)):
             with pytest.raises(headrace.Invalid, match='"Large data" in docs/guides/tasks'):
                 app.task(name=f"t{len(app.tasks)}")(echo_function(annotation)).enqueue(value)
+
+
+def test_the_columns_that_a_view_leaves_out_are_not_sent():
+    person = np.dtype([("name", "S4"), ("pin", "S6")])
+    table = np.array([((b"ada", b"secret"), b"secret")], [("who", person), ("key", "S6")])
+    names = {"names": ["name"], "formats": ["S4"], "itemsize": person.itemsize}
+    for view in table["who"][["name"]], table.view([("who", names), ("key", "S6")])[["who"]]:
+        plain = stored(np.ndarray, view)
+        assert b"secret" not in plain["data"]
+        np.testing.assert_array_equal(restored(np.ndarray, plain), view, strict=True)
+
+
+def test_an_array_arrives_with_an_equal_dtype_or_is_refused():
+    noted = np.zeros(2, [("name", np.dtype("S4", metadata={"encoding": "ascii"}))])
+    assert restored(np.ndarray, stored(np.ndarray, noted)).dtype == noted.dtype
+    for one, other in (np.int64, np.longlong), (np.longlong, np.int64):
+        assert restored(NDArray[one], stored(NDArray[one], np.ones(1, other))).tolist() == [1]
+    with pytest.raises(headrace.Invalid, match="would arrive as another dtype"):
+        stored(np.ndarray, np.array([1], rational))  # numpy's example of a user's dtype.

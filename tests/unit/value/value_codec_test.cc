@@ -113,9 +113,8 @@ TEST_CASE("what other writers produce is understood: float32, wide integers, fin
   CHECK(decode_value("\xd3\x00\x00\x00\x00\x00\x00\x00\x05"s) == Value(5));
   CHECK(decode_value("\xcf\x00\x00\x00\x00\x00\x00\x00\x05"s) == Value(5));
   CHECK(decode_value("\xdb\x00\x00\x00\x01x"s) == Value("x"));
-  // 1,999 ns are 1 whole microsecond.
   CHECK(decode_value("\xc7\x0c\xff\x00\x00\x07\xcf\x00\x00\x00\x00\x00\x00\x00\x00"s) ==
-        Value(WallTime{Micros{1}}));
+        Value::of_time(WallTime{Micros{2}}, Nanos{-1}));
 }
 
 TEST_CASE("a set without params takes no bytes and comes back from none") {

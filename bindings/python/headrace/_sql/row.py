@@ -6,6 +6,7 @@ import base64
 import json
 import math
 import os
+import sys
 from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
 from typing import Any, NamedTuple, cast
@@ -66,14 +67,15 @@ def to_typed(value: object) -> object:
     if isinstance(value, list | tuple):
         return [to_typed(one) for one in value]
     if isinstance(value, bytes | bytearray | memoryview):
-        return {"$bytes": base64.b64encode(value).decode()}
+        return {"$bytes": base64.b64encode(bytes(value)).decode()}
     if isinstance(value, Ext):
         return {"$ext": value.type, "$bytes": base64.b64encode(value.data).decode()}
     if isinstance(value, datetime):
         return {"$time": _rfc3339(value)}
     if isinstance(value, float) and not math.isfinite(value):
         return {"$float": repr(float(value))}
-    return value
+    is_numpy_number = isinstance(value, getattr(sys.modules.get("numpy"), "generic", ()))
+    return to_typed(cast(Any, value).item()) if is_numpy_number else value
 
 
 def _rfc3339(time: datetime) -> str:

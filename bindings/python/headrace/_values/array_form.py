@@ -24,6 +24,8 @@ _STRUCT_CODES |= {f"u{size}": code for size, code in zip((1, 2, 4, 8), "BHIQ", s
 
 own_forms_only: ContextVar[bool] = ContextVar("own_forms_only", default=False)
 """Set while a union chooses its member. A list, bytes and an array then do not read each other."""
+guesses_member: ContextVar[bool] = ContextVar("guesses_member", default=False)
+"""Set while a union reads a form that none of its members writes."""
 event_payload: ContextVar[SentPayload | ReceivedPayload | None] = ContextVar(
     "event_payload", default=None
 )

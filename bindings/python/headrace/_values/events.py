@@ -71,8 +71,6 @@ class EventForm:
                 params = in_order(params)
                 if self._has_models and KEY in params:
                     params = move_from_parameter(params)
-            if not params.keys() <= self._record.fields.keys():
-                params = {name: params[name] for name in params if not name.startswith("$")}
             return self._record.decode(params)
         except Mismatch as error:
             raise Invalid(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import math
 import sys
+from contextlib import suppress
 from typing import Any, NamedTuple, get_args, get_origin
 
 from .array_form import (
@@ -95,6 +96,12 @@ class _Layout(NamedTuple):
     size: int
 
 
+class _Description(NamedTuple):
+    dtype: Any
+    text: Any
+    has_gaps: bool
+
+
 class Array(Converter):
     """An array, stored as its dtype, its shape and its bytes in row-major order."""
 
@@ -103,17 +110,23 @@ class Array(Converter):
         self.name = "ndarray" if element is numpy.generic else f"NDArray[{element.__name__}]"
         self._numpy = numpy
         self._element = element
-        self._last_layout: _Layout | None = None  # The frames of a stream have the same layout.
+        # numpy has several types for one machine type, such as int64 and longlong.
+        self._machine_type = numpy.dtype(element) if element in numpy.sctypeDict.values() else None
+        # The frames of a stream have the same layout.
+        self._last_layout: _Layout | None = None
+        self._last_description: _Description | None = None
 
     def encode(self, value: Any) -> Any:
         # Other subclasses have state that would be lost, such as a mask.
         if type(value) not in (self._numpy.ndarray, self._numpy.memmap):
             raise self.wrong_type(value)
-        self._check(value.dtype)
-        try:
-            dtype = _as_lists(value.dtype.descr) if value.dtype.names else value.dtype.str
-        except ValueError as error:  # The fields overlap.
-            raise self.rejected(error) from None
+        description = self._last_description
+        # The fields of a dtype can be renamed in place.
+        if description is None or description.dtype is not value.dtype or value.dtype.names:
+            description = self._last_description = self._describe(value.dtype)
+        dtype = description.text
+        if description.has_gaps:  # The gaps of a view hold the columns that were left out.
+            value = _copy_fields(value, self._numpy.zeros(value.shape, value.dtype))
         payload = event_payload.get()
         # Release 0.5 has stored the typed arrays of tasks without the marker.
         head = {MARKER: "ndarray"} if payload is not None else {}
@@ -135,7 +148,7 @@ class Array(Converter):
                 array = numpy.frombuffer(bytearray(plain), numpy.uint8)
             else:
                 array = self._read(plain)
-            if not issubclass(array.dtype.type, self._element):
+            if not self._fits(array.dtype):
                 array = cast(numpy, array, self._element)
         if event_payload.get() is not None:  # Writing must not work only for small events.
             array.setflags(write=False)
@@ -171,8 +184,27 @@ class Array(Converter):
     def _check(self, dtype: Any) -> None:
         if dtype.hasobject:
             raise Mismatch(f"an array of dtype {dtype} {_OBJECTS}")
-        if not self._numpy.issubdtype(dtype, self._element):
+        if not self._fits(dtype):
             raise Mismatch(f"expected dtype {self._element.__name__}, found {dtype}")
+
+    def _fits(self, dtype: Any) -> bool:
+        if issubclass(dtype.type, self._element):
+            return True
+        return self._machine_type is not None and dtype.newbyteorder("=") == self._machine_type
+
+    def _describe(self, dtype: Any) -> _Description:
+        self._check(dtype)
+        try:
+            text = _as_lists(dtype.descr) if dtype.names else dtype.str
+        except ValueError as error:  # The fields overlap.
+            raise self.rejected(error) from None
+        with suppress(*REJECTIONS):
+            if self._numpy.lib.format.descr_to_dtype(_as_descr(text)) == dtype:
+                return _Description(dtype, text, _size_of_fields(dtype) < dtype.itemsize)
+        raise Mismatch(
+            f"the dtype {dtype} would arrive as another dtype; convert the array with astype(), or "
+            "send a view() of it as unsigned integers"
+        )
 
 
 class Scalar(Converter):
@@ -197,8 +229,29 @@ class Scalar(Converter):
         return array[()]
 
 
+def _size_of_fields(dtype: Any) -> int:
+    if dtype.base.names is None:
+        return int(dtype.itemsize)
+    count: int = math.prod(dtype.shape)
+    return count * sum(_size_of_fields(dtype.base[name]) for name in dtype.base.names)
+
+
+def _copy_fields(source: Any, target: Any) -> Any:
+    """Leaves out the bytes between the fields, which numpy's own copies may include."""
+    if source.dtype.names is None:
+        target[...] = source
+    for name in source.dtype.names or ():
+        _copy_fields(source[name], target[name])
+    return target
+
+
 def _as_lists(descr: Any) -> Any:
-    return [_as_lists(part) for part in descr] if isinstance(descr, list | tuple) else descr
+    """Leaves out the metadata of fields, which does not count when dtypes are compared."""
+    if not isinstance(descr, list | tuple):
+        return descr
+    if descr and isinstance(descr[-1], dict):
+        return _as_lists(descr[0])
+    return [_as_lists(part) for part in descr]
 
 
 def _as_descr(stored: Any) -> Any:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from typing import Any
 
+from .array_form import ReceivedPayload, event_payload, guesses_member, own_forms_only
 from .containers import UNTYPED
 from .converter import REJECTIONS, Converter, Mismatch
 
@@ -39,6 +40,12 @@ class Record(Converter):
     def decode(self, plain: Any) -> Any:
         if type(plain) is not dict:
             raise self.wrong_type(plain, f"{self.name} as a dict")
+        if self.literals and guesses_member.get():
+            token = guesses_member.set(False)  # The literals tell which member was sent.
+            try:
+                return Record.decode(self, plain)
+            finally:
+                guesses_member.reset(token)
         fields = self._convert(plain, encoding=False)
         try:
             return self._build(**fields)
@@ -58,13 +65,25 @@ class Record(Converter):
         for name, value in items:
             field = self.fields.get(name)
             if field is None:
-                raise Mismatch(f"{self.name} has no field {name!r:.80}")
+                if not _skips_unknown_fields():
+                    raise Mismatch(f"{self.name} has no field {name!r:.80}")
+                del converted[name]
+                continue
             try:
                 converted[name] = field.encode(value) if encoding else field.decode(value)
             except Mismatch as mismatch:
                 mismatch.inside(f".{name}")
                 raise
         return converted
+
+
+def _skips_unknown_fields() -> bool:
+    """A subscriber does so, except where the fields alone tell the members of a union apart.
+
+    There, an unknown member would be mistaken for one with fewer fields.
+    """
+    is_event = type(event_payload.get()) is ReceivedPayload
+    return is_event and not own_forms_only.get() and not guesses_member.get()
 
 
 class TypedKeys(Record):

@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from .array_form import own_forms_only
+from .array_form import guesses_member, own_forms_only
 from .converter import Converter, Mismatch
 
 _TAGGED = {"$type", "$value"}
@@ -94,7 +94,11 @@ class OneOf(Converter):
                 raise
         finally:
             own_forms_only.reset(token)
-        return self._decode(plain)
+        token = guesses_member.set(True)
+        try:
+            return self._decode(plain)
+        finally:
+            guesses_member.reset(token)
 
     def _decode(self, plain: Any) -> Any:
         mismatches = []
