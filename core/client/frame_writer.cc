@@ -38,9 +38,9 @@ void FrameWriter::write_hello(std::uint64_t number, call::Hello hello) {
   control.set_head(head);
 }
 
-void FrameWriter::write_alive() {
+void FrameWriter::write_alive(const wire::ClientAlive& alive) {
   message_.clear();
-  encode(message_, wire::ClientAlive{});
+  encode(message_, alive);
   lane(wire::Lane::kControl).append(message_);
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "core/call/calls.h"
+#include "core/wire/call.h"
 #include "core/wire/frame.h"
 
 namespace headrace::client {
@@ -16,7 +17,7 @@ class FrameWriter final {
                    bool is_large_add = false);
   // A hello names no receiver, so that whichever node is at the endpoint answers it.
   void write_hello(std::uint64_t number, call::Hello hello);
-  void write_alive();
+  void write_alive(const wire::ClientAlive& alive);
   // Addresses later frames to this incarnation of a node.
   void address_to(const Greeting& node);
   void clear();

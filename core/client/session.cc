@@ -59,6 +59,8 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
         out.events.push_back({event, whole(event.payload)});
     } else if (kind == wire::number(wire::Kind::kClientWarning)) {
       if (wire::ClientWarning warning; decode(in, warning)) on_warning(warning, out);
+    } else if (kind == wire::number(wire::Kind::kKnownSubscriptions)) {
+      if (wire::KnownSubscriptions known; decode(in, known)) renew_subscriptions(known);
     }
   }
 }
@@ -141,7 +143,7 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   frames_.address_to(greeting);
   sender_.transfers() = {};
   alive_at_ = now;
-  renew_subscriptions();
+  renew_subscriptions({});
   sender_.send_all_again(now);
 }
 
@@ -262,16 +264,18 @@ void Session::say_hello(MonoTime now) {
 }
 
 void Session::say_alive(MonoTime now) {
-  const bool may_have_expired = now - std::exchange(alive_at_, now) > timers::kSubscribeAgainAfter;
-  if (!is_in_use()) return;
-  frames_.write_alive();
-  if (may_have_expired) renew_subscriptions();
+  alive_at_ = now;
+  if (is_in_use()) frames_.write_alive({wire::digest_of_subscriptions(subscriptions_)});
 }
 
-void Session::renew_subscriptions() {
+// Nobody waits for the answers. If one of these calls is lost, the next comparison shows that.
+void Session::renew_subscriptions(const wire::KnownSubscriptions& known) {
+  const auto write = [this](call::Any call) { frames_.write(calls_.new_number(), call); };
+  for (const auto number : known.numbers) {
+    if (!subscriptions_.contains(number)) write(call::Unsubscribe{number});
+  }
   for (const auto& [number, wanted] : subscriptions_) {
-    call::Any call(call::Subscribe{number, wanted});
-    frames_.write(calls_.new_number(), call);
+    if (!std::ranges::binary_search(known.numbers, number)) write(call::Subscribe{number, wanted});
   }
 }
 

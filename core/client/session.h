@@ -62,7 +62,7 @@ class Session final {
   }
   std::optional<OpenCall> cancel(std::uint64_t number) { return sender_.cancel(number); }
   void close_batch(MonoTime now) { sender_.close_batch(now); }
-  // The session renews a subscription whenever the node may have lost it. The program makes the
+  // The session renews a subscription whenever the node has lost it. The program makes the
   // first call::Subscribe and the call::Unsubscribe itself.
   void remember_subscription(std::uint64_t number, Wanted wanted);
   void forget_subscription(std::uint64_t number) { subscriptions_.erase(number); }
@@ -121,7 +121,7 @@ class Session final {
   bool says_hello() const;
   void say_hello(MonoTime now);
   void say_alive(MonoTime now);
-  void renew_subscriptions();
+  void renew_subscriptions(const wire::KnownSubscriptions& known);
 
   const SessionOptions options_;
   CallTable calls_;

@@ -134,7 +134,9 @@ bool CallRouter::receive_from_client(BytesView client, const IdentityPtr& identi
       if (may_send_payloads(identity))
         payloads_.add_piece(turn_.mono, source, in, holder_of(identity));
       return true;
-    case wire::Kind::kClientAlive: return true;
+    case wire::Kind::kClientAlive:
+      if (wire::ClientAlive alive; decode(in, alive)) subscriptions_.compare(source, alive);
+      return true;
     default:
       return on_call({.kind = Caller::Kind::kClient, .client = source, .identity = identity}, kind,
                      in, source);

@@ -86,6 +86,18 @@ void ClientSubscriptions::heard(const Bytes& routing_id) {
     at->second.heard = turn_.mono;
 }
 
+void ClientSubscriptions::compare(const Bytes& routing_id, const wire::ClientAlive& alive) {
+  const Client unknown;
+  const auto at = clients_.find(routing_id);
+  const auto& subscriptions = (at != clients_.end() ? at->second : unknown).subscriptions;
+  if (wire::digest_of_subscriptions(subscriptions) == alive.subscriptions) return;
+  wire::KnownSubscriptions known;
+  for (const auto& [theirs, ours] : subscriptions) known.numbers.push_back(theirs);
+  Bytes message;
+  encode(message, known);
+  turn_.act(SendClient{routing_id, std::move(message)});
+}
+
 void ClientSubscriptions::on_client_gone(const Bytes& routing_id) {
   payloads_.forget(routing_id);
   const auto at = clients_.find(routing_id);

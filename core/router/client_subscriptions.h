@@ -1,8 +1,8 @@
 // ClientSubscriptions: which client receives the events of which registration at this node.
 //
 // The registrations themselves live in the event plane, which this class instructs by actions. A
-// client that has been silent for ten seconds loses its subscriptions. A limited credential has a
-// share of the clients and of the subscriptions.
+// client that has been silent for ten seconds loses its subscriptions, and learns that when it
+// is heard again. A limited credential has a share of the clients and of the subscriptions.
 //
 // Owned by the CallRouter. One thread.
 #pragma once
@@ -31,6 +31,8 @@ class ClientSubscriptions final {
   void warn(std::uint64_t subscription, std::string_view text);
 
   void heard(const Bytes& routing_id);
+  // Tells the client which of its subscriptions this node has, unless both agree.
+  void compare(const Bytes& routing_id, const wire::ClientAlive& alive);
   void on_client_gone(const Bytes& routing_id);
   void drop_silent_clients();
   MonoTime next_timer() const { return next_client_check_; }

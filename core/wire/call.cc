@@ -1,6 +1,7 @@
 #include "core/wire/call.h"
 
 #include "core/base/reason.h"
+#include "headrace/limits/clients.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -18,7 +19,28 @@ PayloadRef read_payload(Reader& in) {
 
 }  // namespace
 
-void encode(Bytes& bytes, const ClientAlive&) { Writer(bytes).array(1).u64(number(Kind::kClientAlive)); }
+void encode(Bytes& bytes, const ClientAlive& alive) {
+  Writer out(bytes);
+  out.array(alive.subscriptions != 0 ? 2 : 1).u64(number(Kind::kClientAlive));
+  if (alive.subscriptions != 0) out.u64(alive.subscriptions);
+}
+
+bool decode(Reader& in, ClientAlive& alive) {
+  alive.subscriptions = in.at_end() ? 0 : in.u64();
+  return in.ok();
+}
+
+void encode(Bytes& bytes, const KnownSubscriptions& known) {
+  Writer out(bytes);
+  out.array(2).u64(number(Kind::kKnownSubscriptions)).array(known.numbers.size());
+  for (const auto subscription : known.numbers) out.u64(subscription);
+}
+
+bool decode(Reader& in, KnownSubscriptions& known) {
+  for (auto left = in.array(limits::kClientSubscriptions); left > 0 && in.ok(); --left)
+    known.numbers.push_back(in.u64());
+  return in.ok();
+}
 
 void encode(Bytes& bytes, const CancelCall& cancel) {
   Writer(bytes).array(2).u64(number(Kind::kCancelCall)).u64(cancel.call);

@@ -16,8 +16,23 @@
 
 namespace headrace::wire {
 
-// To a client that has subscriptions or waits: it says this each second.
-struct ClientAlive {};
+// A client that has subscriptions or waits says this each second.
+struct ClientAlive {
+  std::uint64_t subscriptions = 0;  // Their digest_of_subscriptions().
+};
+
+// Answers a ClientAlive whose digest differs from that of the client's subscriptions at the node.
+struct KnownSubscriptions {
+  std::vector<std::uint64_t> numbers;  // Ascending.
+};
+
+// For a map whose keys are the client's numbers of its subscriptions. 0 if the map is empty.
+std::uint64_t digest_of_subscriptions(const auto& by_number) {
+  constexpr std::uint64_t kOddFactor = 0x9E37'79B9'7F4A'7C15;
+  std::uint64_t digest = 0;
+  for (const auto& [number, subscription] : by_number) digest = (digest + number + 1) * kOddFactor;
+  return digest;
+}
 
 struct CancelCall {
   std::uint64_t call = 0;
@@ -60,6 +75,9 @@ struct ClientEventMessage {
 };
 
 void encode(Bytes& out, const ClientAlive& alive);
+bool decode(Reader& in, ClientAlive& alive);
+void encode(Bytes& out, const KnownSubscriptions& known);
+bool decode(Reader& in, KnownSubscriptions& known);
 void encode(Bytes& out, const CancelCall& cancel);
 void encode(Bytes& out, const AnswerMessage& reply);
 bool decode(Reader& in, AnswerMessage& reply);

@@ -89,6 +89,7 @@ enum class Kind : std::uint8_t {
   kCancelCall = 201,
   kClientWarning = 202,
   kLargeAdd = 203,  // An add of a client that is too large for one message: core/call/large_add.h
+  kKnownSubscriptions = 204,
 
   // Shared records, between nodes with a store.
   kSettingDigest = 120,      // control

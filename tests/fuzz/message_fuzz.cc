@@ -319,6 +319,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::AnswerMessage>(input);
   whole<wire::WaitCause>(input);
   whole<wire::ClientWarning>(input);
+  whole<wire::ClientAlive>(input);
+  whole<wire::KnownSubscriptions>(input);
   whole<ReplacedStore>(input);
   whole<CallOnBehalf>(input);
   whole<RevocationsMessage>(input);

@@ -43,9 +43,5 @@ static_assert(kPiecesKept > kCallTimeout + kTransferStall,
 
 // A node drops the subscriptions of a client after this silence, which outlasts a busy moment.
 inline constexpr Millis kClientSilence{10'000};
-// A client that has sent no sign of life for this long subscribes again, to be safe.
-inline constexpr Millis kSubscribeAgainAfter{3'000};
-static_assert(kRepeatEvery < kSubscribeAgainAfter && kSubscribeAgainAfter < kClientSilence,
-              "A client notices each pause in which its node may have dropped the subscriptions.");
 
 }  // namespace headrace::timers

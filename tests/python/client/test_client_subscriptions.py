@@ -2,12 +2,13 @@
 
 import asyncio
 import logging
+import time
 
 import headrace
 import pytest
 from expectations import records
 from headrace import aio
-from processes import DEADLINE
+from processes import DEADLINE, Daemon
 from waiting import wait_for
 
 
@@ -60,3 +61,17 @@ def test_a_client_is_warned_of_an_evaluator_that_nobody_offers(node, caplog):
         client.members()
         (warning,) = own_warnings()
     assert "evaluator typo is not offered" in warning
+
+
+@pytest.mark.ci
+def test_a_subscription_survives_a_pause_after_which_the_node_has_forgotten_it():
+    with Daemon() as daemon, headrace.connect(daemon.endpoint) as client:
+        events = client.subscribe("t")
+        daemon.pause()
+        time.sleep(12)  # The node drops a client after 10 s of silence.
+        daemon.resume()
+        for _ in range(2):  # The first events may precede the drop.
+            wait_for(lambda: client.publish("t") and events.next(0.2))
+            time.sleep(1.5)
+            while events.next(0):
+                continue

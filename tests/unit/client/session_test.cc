@@ -261,6 +261,22 @@ TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
   CHECK(client.out.completions.empty());
 }
 
+TEST_CASE("A session renews the subscriptions that its node lacks, and ends the others") {
+  Driver client({"a"});
+  const Greeting node = single_disk(1);
+  client.move_to(0, node);
+  for (const std::uint64_t number : {1U, 2U}) client.session.remember_subscription(number, {});
+  Bytes message;
+  encode(message, wire::KnownSubscriptions{{2, 3}});
+  wire::FrameBuilder frame({.sender = node.id});
+  frame.append(message);
+  client.session.on_frame({}, frame.take(), client.out);
+  const auto calls = client.others();
+  REQUIRE(calls.size() == 2);
+  CHECK(calls[0].kind == call::Unsubscribe::kKind);
+  CHECK(calls[1].kind == call::Subscribe::kKind);
+}
+
 TEST_CASE("Calls and subscriptions end when the only node returns with another protocol version") {
   Driver client({"a"});
   client.move_to(0, single_disk(1));
