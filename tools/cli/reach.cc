@@ -14,13 +14,7 @@ namespace headrace::cli {
 
 namespace {
 
-// False if saved endpoints replace the default address.
-bool uses_default_address(const Options& options) {
-  const auto link = client_options(options, std::string(kUnnamedEndpoint));
-  return link && link->endpoint == kOwnEndpoint;
-}
-
-// Empty if `name` from --node is no member, or if no node answers at the default endpoint.
+// Empty if `name` from --node is no member, or if this machine's usual node does not list the members.
 std::string endpoint_of_named_member(const Options& options, const std::string& name) {
   const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
                           (name.size() < 8 && name.find_first_not_of("0123456789") == std::string::npos) ||
@@ -28,15 +22,13 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
   if (!options.given("node") || is_address) return "";
   const char* named = std::getenv("HEADRACE_NODE");
   const bool is_default = named == nullptr || *named == '\0';
-  const std::string usual(is_default ? kOwnEndpoint : named);
-  // The roles that have saved endpoints may not list the members.
-  if (is_default && !uses_default_address(options)) return "";
-  const auto member = reach_at(options, usual)
-                          .and_then([](Client client) { return client.members(); })
-                          .and_then([&](auto all) {
-                            std::erase_if(all, [](const Member& one) { return one.leaf; });
-                            return find_member(all, name);
-                          });
+  constexpr Millis kLookUpWithin{2'000};  // The name may be that of a host, and the usual node may be down.
+  auto all = client_options(options, std::string(is_default ? kUnnamedEndpoint : named), kLookUpWithin)
+                 .and_then(Client::connect)
+                 .and_then([](Client client) { return client.members(); });
+  if (!all) return "";
+  std::erase_if(*all, [](const Member& one) { return one.leaf; });
+  const auto member = find_member(*all, name);
   if (!member && member.error().code == Code::kInvalid) print_warning(member.error().message);
   return member ? member->endpoint : "";
 }

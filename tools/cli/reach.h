@@ -7,8 +7,8 @@
 namespace headrace::cli {
 
 // The endpoint in --node, or a comma-separated list, which ClientOptions::endpoint takes too.
-// If --node has no port and is the name of a member of the default node's
-// cluster, returns the endpoint of that member, which takes a call to find out.
+// If --node has no port and is the name of a member that this machine's usual
+// node lists, returns the endpoint of that member, which takes a call to find out.
 // Warns on standard error if that is only the default, and the program that
 // listens there belongs to another ordinary user.
 // Without a named node, returns kUnnamedEndpoint, which client_options() replaces.
