@@ -1,6 +1,8 @@
 #include "nodes/runtime/member_news.h"
 
+#include <map>
 #include <optional>
+#include <span>
 
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
@@ -17,6 +19,15 @@ MemberNews::Item item(const char* what, const Member& member) {
 }
 
 bool is_live_state(const std::string& state) { return state == "alive" || state == "suspect"; }
+
+// Of the members with this name, the one that is alive, or else suspect. Null if there is none.
+const Member* best_namesake(const std::vector<Member>& members, const std::string& name) {
+  const Member* best = nullptr;
+  for (const Member& one : std::span(members).subspan(1)) {
+    if (one.name == name && is_live_state(one.state) && (best == nullptr || best->state != "alive")) best = &one;
+  }
+  return best;
+}
 
 // `before` is the member's earlier state, and is empty for a new member.
 std::optional<Note> member_note(const Member& member, const std::string& before, bool restarted) {
@@ -42,6 +53,7 @@ std::optional<Note> member_note(const Member& member, const std::string& before,
 
 std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& members) {
   std::vector<Item> items;
+  std::map<std::string_view, const Member*> told;  // The last news about each name, unless it is good.
   ++look_;
   for (std::size_t i = 1; i < members.size(); ++i) {
     const auto& member = members[i];
@@ -51,6 +63,8 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
         met || known.state != member.state || known.incarnation != member.incarnation;
     if (moved) {
       items.push_back(item(member.state.c_str(), member));
+      told.erase(member.name);
+      if (member.state != "alive") told.emplace(member.name, &member);
       // A leaf learns of a store's restart before that store admits the leaf, which is no death.
       const bool restarted = known.incarnation != member.incarnation && (!members[0].leaf || is_live_state(member.state));
       if (auto note = member_note(member, known.was_live ? known.state : "", restarted))
@@ -62,6 +76,10 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
     }
     known = {member.state, member.incarnation, member.advert_version, look_,
              known.was_live || is_live_state(member.state)};
+  }
+  for (const auto& [name, last] : told) {
+    const Member* best = best_namesake(members, last->name);
+    if (best != nullptr && best->state != last->state) items.push_back(item(best->state.c_str(), *best));
   }
   std::erase_if(known_, [this](const auto& entry) { return entry.second.look != look_; });
   return items;

@@ -5,7 +5,8 @@
 //
 // Parameters: `node` (id, 32 hex digits), `name`, `state`, `incarnation`. Of the node itself
 // nothing is told, and nothing of a member that is forgotten. What changed several times between
-// two looks is told once, as it is at the end.
+// two looks is told once, as it is at the end. If a member's news would hide that a namesake is
+// better off, as after a quick reboot, the namesake's state is told again.
 //
 // Owned by the loop, on its thread.
 #pragma once

@@ -65,3 +65,15 @@ TEST_CASE("the node itself and forgotten members are not told of; one that retur
   CHECK(told(news, {member(1, "alive", 2, 3), member(2, "dead")}) ==
         Lines{"$sys.member.dead m2 dead 1"});
 }
+
+TEST_CASE("the last news about a name is the state of its best member") {
+  MemberNews news;
+  const auto self = member(1, "alive");
+  auto rebooted = member(3, "alive", 7);
+  rebooted.name = "m2";
+  told(news, {self, member(2, "alive"), rebooted});
+  CHECK(told(news, {self, member(2, "dead"), rebooted}) ==
+        Lines{"$sys.member.dead m2 dead 1", "$sys.member.alive m2 alive 7"});
+  rebooted.state = "left";
+  CHECK(told(news, {self, member(2, "dead"), rebooted}) == Lines{"$sys.member.left m2 left 7"});
+}
