@@ -17,6 +17,7 @@
 #include "nodes/handlers/remote_consumer.h"
 #include "nodes/replica/make_host.h"
 #include "nodes/runtime/relay_heartbeat.h"
+#include "nodes/runtime/process_exit.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -223,6 +224,10 @@ Node& Node::operator=(Node&& other) noexcept {
 
 Node::~Node() {
   if (!runtime_ || !runtime_->usable()) return;
+  if (runtime_->in_callback() && runtime::Workers::is_exiting_in_task()) {
+    runtime::keep_until_process_ends(runtime_);
+    return;
+  }
   // From a callback this could never end: the callback would wait for itself.
   HEADRACE_CHECK(!runtime_->in_callback());
   runtime_->end();
@@ -231,7 +236,9 @@ Node::~Node() {
 Result<Node> Node::open(NodeOptions options) {
   runtime::InternalOptions internal;
   internal.logs_abandoned_jobs = true;
-  return runtime::open_node(std::move(options), std::move(internal));
+  auto node = runtime::open_node(std::move(options), std::move(internal));
+  if (node) runtime::send_events_at_exit(node->runtime_);
+  return node;
 }
 
 Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
@@ -260,9 +267,11 @@ Result<void> runtime::check_credential(const Node& node) {
   return runtime->usable() ? runtime->board().check_credential() : Result<void>();
 }
 
-bool runtime::is_opening(const Node& node, std::string_view topic) {
-  return std::static_pointer_cast<Runtime>(target_of(node))->plane().is_opening(topic);
+bool runtime::expects_listeners(const Node& node, std::string_view topic) {
+  return std::static_pointer_cast<Runtime>(target_of(node))->plane().expects_listeners(topic);
 }
+
+void runtime::send_events(const Node& node, MonoTime since) { std::static_pointer_cast<Runtime>(target_of(node))->send_events(since); }
 
 void runtime::shorten_drain(const Node& node, Millis drain) {
   std::static_pointer_cast<Runtime>(target_of(node))->shorten_drain(mono_now() + drain);

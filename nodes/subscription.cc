@@ -67,7 +67,9 @@ class OverflowWatch final {
 std::shared_ptr<EventQueue> make_buffer(OnOptions& options, EventAccess::Reader reader) {
   if (!options.durable.empty()) return std::make_shared<EventQueue>();
   const auto most = options.queue.value_or(0);
-  if (options.overflow != Overflow::kDropNewest || reader == EventAccess::Reader::kThread) {
+  // Only a drop at the registration makes the publisher send a retained event again.
+  const bool drops_in_buffer = reader == EventAccess::Reader::kThread && !options.latest;
+  if (options.overflow != Overflow::kDropNewest || drops_in_buffer) {
     options.queue.reset();
     return std::make_shared<EventQueue>(std::exchange(options.overflow, Overflow::kDropNewest),
                                         most);

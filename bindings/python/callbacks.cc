@@ -8,6 +8,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/events/event.h"
+#include "bindings/python/exits.h"
 #include "bindings/python/jobs/running_job.h"
 #include "bindings/python/jobs/workflows.h"
 #include "bindings/python/worker/job_programs.h"
@@ -169,7 +170,9 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
       auto exception = fetch_exception();
       why = describe(exception).line;
       is_undecodable = py::hasattr(exception, "_is_undecodable_event");  // See headrace/_channel.py.
-      if (!is_undecodable) {
+      if (PyErr_GivenExceptionMatches(exception.ptr(), PyExc_SystemExit) != 0) {
+        if (request_exit(exception)) return !as_truth;
+      } else if (!is_undecodable) {
         PyErr_SetObject(py::type::of(exception).ptr(), exception.ptr());
         PyErr_WriteUnraisable(called.ptr());
       }

@@ -55,7 +55,7 @@ void take_gil(PyThreadState* state) {
 
 bool see_to_signals() {
   const auto gil = PyGILState_Ensure();
-  const bool raised = PyErr_Occurred() != nullptr || PyErr_CheckSignals() != 0;
+  const bool raised = PyErr_Occurred() != nullptr || PyErr_CheckSignals() != 0 || Py_MakePendingCalls() != 0;
   PyGILState_Release(gil);
   return raised;
 }

@@ -325,9 +325,9 @@ void bind_events(NodeClass& node) {
             return self.node->get().match_count(to_text(topic, "topic"));
           },
           py::arg("topic"))
-      .def("_is_opening",
+      .def("_expects_listeners",
            [](const NodeObject& self, const py::object& topic) {
-             return runtime::is_opening(self.node->get(), to_text(topic, "topic"));
+             return runtime::expects_listeners(self.node->get(), to_text(topic, "topic"));
            })
       .def("loan", lend, py::arg("size"))
       .def("wait_listener", wait_listener, py::arg("topic"), py::arg("timeout") = 5.0);

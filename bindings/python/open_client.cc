@@ -5,6 +5,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/exits.h"
 #include "bindings/python/greenlets.h"
 #include "core/base/timers/shutdown.h"
 #include "nodes/client/connection.h"
@@ -23,15 +24,6 @@ constexpr Millis kCallbackPatience{2'000};
 std::vector<std::weak_ptr<OpenClient>>& used_clients() {
   static auto* const clients = new std::vector<std::weak_ptr<OpenClient>>;
   return *clients;
-}
-
-// A process of `multiprocessing` ends with os._exit(), which skips close_all().
-void drain_at_exit_of_child() {
-  if (exiting() ||
-      PyDict_GetItemString(PyImport_GetModuleDict(), "multiprocessing.util") == nullptr)
-    return;
-  py::module_::import("headrace._forks")
-      .attr("call_at_exit_of_child")(py::cpp_function(&OpenClient::drain_all));
 }
 
 }  // namespace
@@ -55,7 +47,7 @@ std::string OpenClient::endpoint() const { return client::address_text(options_.
 std::shared_ptr<Client> OpenClient::get() {
   if (!client_ || forks_ != forks()) {  // Other threads may run meanwhile.
     cooperate_with_gevent();
-    drain_at_exit_of_child();
+    call_at_exit_of_child("clients", &OpenClient::drain_all);
   }
   if (closed_) raise({Code::kClosed, "the client is closed"});
   if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});

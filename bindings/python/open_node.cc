@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "bindings/python/errors.h"
+#include "bindings/python/exits.h"
 #include "bindings/python/greenlets.h"
 #include "bindings/python/open_client.h"
 #include "bindings/python/worker/supervised_node.h"
@@ -139,6 +140,7 @@ void warn_unclosed(const std::string& name) {
 
 std::shared_ptr<OpenNode> OpenNode::open(NodeOptions options) {
   cooperate_with_gevent();
+  call_at_exit_of_child("nodes", &OpenNode::send_all_events);
   runtime::InternalOptions internal;  // made here, for the signal mask of this thread
   internal.callbacks_on_loop = false;  // they need the GIL, for which the loop must not wait
   internal.supervisor = take_supervisor();
@@ -266,7 +268,24 @@ void OpenNode::stop() {
   static_cast<void>(!::write(stop_fd_, &one, sizeof one));
 }
 
+void OpenNode::send_all_events() {
+  std::vector<std::shared_ptr<Node>> nodes;
+  for (auto* node : open_nodes()) {
+    if (node->forks_ == forks() && !node->closing_) nodes.push_back(node->node_);
+  }
+  {
+    const GilRelease release;
+    const auto since = runtime::mono_now();
+    for (const auto& node : nodes) runtime::send_events(*node, since);
+    nodes.clear();
+  }
+  PyErr_Clear();  // Ctrl-C has only ended the wait.
+}
+
 void OpenNode::close_all() {
+  ignore_exit_requests();
+  // A node that closes accepts no more events, which the other nodes may have published last.
+  if (open_nodes().size() > 1) send_all_events();
   std::set<std::pair<std::string, std::shared_ptr<Closing>>> closings;
   for (auto* node : open_nodes()) {
     if (node->forks_ != forks() || (node->closing_ && node->closing_->left_some())) continue;

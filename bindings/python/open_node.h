@@ -52,6 +52,7 @@ class OpenNode final : public Host {
   explicit OpenNode(Node node);
   void start_closing(Millis drain);
   void forget_callbacks();
+  static void send_all_events();
 
   const unsigned forks_;
   std::shared_ptr<Node> node_;

@@ -30,12 +30,10 @@ class EventPort {
   // Membership has forgotten a former member.
   virtual void forget_member(const NodeId& /*node*/) {}
   // One message of the event kinds or several back to back, as they stand in a frame: a frame of events comes whole,
-  // so that its cost is paid once. `frame` keeps the bytes that `messages` looks into. `now.wall`: by the
-  // sender's clock, as far as that is known.
+  // so that its cost is paid once. `frame` keeps the bytes that `messages` looks into. With a frame of events,
+  // `now.wall` is the earliest time that the sender's clock can show, or zero if that clock is unknown.
   virtual void receive(const Now& now, const NodeId& from, Incarnation life, BytesView messages,
                        const std::shared_ptr<const void>& frame) = 0;
-  // The process stood still for so long, so what comes in next may have waited.
-  virtual void held_up(Nanos duration, MonoTime now) = 0;
   // A durable event is on disk: for plain registrations, as delivered at `depth`. Without one it was retained in an
   // earlier life, and is only to be kept.
   virtual void on_stored(const EventRow&, std::optional<unsigned> /*depth*/) {}

@@ -123,7 +123,7 @@ void EventIntake::count(const Audience& audience, MonoTime now) {
   std::vector<RegistrationId> spent;
   for (Taker* taker : audience.takers) {
     taker->evaluator.took(input_, now);
-    if (taker->latest) taker->latest->note(input_.topic, input_.id, now);
+    if (taker->latest) taker->latest->note(input_.topic, input_.id);
     if (taker->use.left && --*taker->use.left == 0) spent.push_back(taker->queue.id());
   }
   for (const auto id : spent) spend(id);
@@ -188,7 +188,7 @@ EventIntake::Placed EventIntake::push(const std::vector<Taker*>& takers, const E
   }
   for (Taker* taker : takers) {
     auto& queue = taker->queue;
-    const bool full = queue.holds_back() && !queue.fits(origin, event);
+    const bool full = queue.holds_back() && !origin.catches_up && !queue.fits(origin, event);
     if (full && queue.time_left(progress_(queue.id()).ended, now) <= patience_) {
       return Placed::kNoRoom;
     }
@@ -200,15 +200,20 @@ EventIntake::Placed EventIntake::push(const std::vector<Taker*>& takers, const E
   auto placed = Placed::kTaken;
   for (Taker* taker : takers) {
     auto& queue = taker->queue;
-    if (queue.holds_back() && !queue.fits(origin, event)) {
-      count_dropped(*taker, 1);
+    if ((queue.holds_back() || origin.catches_up) && !queue.fits(origin, event)) {
+      if (!origin.catches_up) count_dropped(*taker, 1);
+      if (taker->latest) {
+        taker->latest->on_refused(origin.node, event_id(origin.node, origin.life, event.seq));
+        collect_losses(*taker);
+      }
       placed = Placed::kDropped;
       continue;
     }
     ++taker->use.taken;
     if (!queue.joins(origin)) ++begun_;
     waiting_ -= queue.charge();
-    count_dropped(*taker, queue.push(origin, event, expect, spare_));
+    count_dropped(*taker, taker->latest && !queue.holds_back() ? push_latest(*taker, origin, event)
+                                                                : queue.push(origin, event, expect, spare_));
     waiting_ += queue.charge();
     if (queue.scheduled) continue;
     queue.scheduled = true;
@@ -241,6 +246,7 @@ EventIntake::Source& EventIntake::source(const NodeId& node, Incarnation life) {
     source->life = life;
     source->told_gone.clear();
     source->missed = 0;
+    source->clock_by_requests.reset();
     source->offer.reset();
     source->offer_failed = false;
     source->pool.reset();
@@ -259,7 +265,8 @@ void EventIntake::watch(Source& source) {
 void EventIntake::on_frame(const NodeId& from, Incarnation life, const wire::EventFrame& frame,
                            const std::shared_ptr<const void>& hold, const Now& now) {
   Source& source = this->source(from, life);
-  source.clock = now.wall.time_since_epoch() - now.mono.time_since_epoch();
+  source.clock.reset();
+  if (now.wall != WallTime{}) source.clock = now.wall.time_since_epoch() - now.mono.time_since_epoch();
   watch(source);
   source.frame_at = now.mono;
   auto head = frame.lane;
@@ -365,27 +372,6 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
   return true;
 }
 
-// One whose payload came in pieces. False if there is no room for it.
-bool EventIntake::take_whole(Source& source, const EventOrigin& origin, wire::EventMessage event,
-                             MonoTime now) {
-  if (!source.whole) {
-    source.window.report();
-    auto payload = source.blobs.take(event.blob);
-    if (!payload) {
-      ++counts_.lost;
-      return true;
-    }
-    source.whole = std::make_shared<Whole>(Whole{origin.hold, std::move(*payload)});
-  }
-  event.payload = source.whole->payload;
-  const auto bytes = origin.bytes + event.payload.size();
-  if (!take_event(source, {origin.node, origin.life, source.whole, bytes}, event, 0, now)) {
-    return false;
-  }
-  source.whole.reset();
-  return true;
-}
-
 // False if there is no room for it.
 bool EventIntake::take_event(Source& source, const EventOrigin& origin,
                              const wire::EventMessage& event, std::size_t left, MonoTime now) {
@@ -397,45 +383,6 @@ bool EventIntake::take_event(Source& source, const EventOrigin& origin,
   ++counts_.received;
   if (placed == Placed::kUnwanted) answer_gone(source, event);
   return true;
-}
-
-void EventIntake::take_piece(Source& source, const wire::BlobPiece& piece, MonoTime now) {
-  source.window.report();  // its sender has few pieces under way
-  source.piece_at = now;
-  idle_at_ = std::min(idle_at_, now + timers::kEventPiecesKept);
-  if (piece.offset > 0 || make_room(source, piece.total)) source.blobs.add(piece);
-}
-
-// For a payload of `source`. False if that holds most itself.
-bool EventIntake::make_room(const Source& source, std::size_t bytes) {
-  for (;;) {
-    std::size_t all = 0;
-    Source* most = nullptr;
-    for (const auto& [node, other] : sources_) {
-      const auto held = other->blobs.held_bytes();
-      all += held;
-      if (most == nullptr || held > most->blobs.held_bytes()) most = other.get();
-    }
-    if (all + bytes <= limits::kAssembledBytes) return true;
-    if (most->blobs.held_bytes() <= source.blobs.held_bytes() + bytes) return false;
-    most->blobs.drop_largest();
-  }
-}
-
-void EventIntake::drop_idle(MonoTime now) {
-  idle_at_ = kNever;
-  for (const auto& [node, source] : sources_) {
-    // What is held back may hold their rest.
-    const bool idle = source->pending.empty() && now >= source->piece_at + timers::kEventPiecesKept;
-    if (idle) drop_unfinished(*source);
-    if (source->blobs.size() > 0) idle_at_ = now + timers::kEventPiecesKept;
-  }
-}
-
-// Nobody will name them, so they are counted here.
-void EventIntake::drop_unfinished(Source& source) {
-  counts_.lost += source.blobs.size();
-  source.blobs.clear();
 }
 
 void EventIntake::answer_gone(Source& source, const wire::EventMessage& event) {
@@ -499,6 +446,7 @@ bool EventIntake::finish(RegistrationId id, EventBatch batch) {
     spare_.push_back(std::move(batch.events));
   }
   const bool room = queue.roomy();
+  if (at->second.latest) collect_losses(at->second);
   end_if_over(id);
   return room;
 }
@@ -538,6 +486,7 @@ void EventIntake::resize(Source& source, MonoTime now) {
 }
 
 std::vector<std::pair<NodeId, Bytes>> EventIntake::take_control(MonoTime now) {
+  report_losses();
   touched_ = false;
   begun_ = 0;
   auto out = std::exchange(control_, {});
@@ -546,9 +495,11 @@ std::vector<std::pair<NodeId, Bytes>> EventIntake::take_control(MonoTime now) {
     if (const auto state = source->window.collect(now)) {
       Bytes message;
       wire::Writer writer(message);
-      writer.array(source->pool ? 3 : 2).u64(number(wire::Kind::kLaneState));
+      const wire::LossReport& losses = source->losses;
+      writer.array(losses.number > 0 ? 5 : source->pool ? 3 : 2).u64(number(wire::Kind::kLaneState));
       encode(writer, *state);
-      if (source->pool) writer.boolean(true);
+      if (source->pool || losses.number > 0) writer.boolean(source->pool != nullptr);
+      if (losses.number > 0) writer.u64(losses.number).u64(losses.from);
       out.emplace_back(source->node, std::move(message));
     }
     source->watched = source->window.wake_at() != kNever;

@@ -25,6 +25,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -123,16 +124,11 @@ class EventIntake final {
                MonoTime now);
 
   // From other nodes.
-  // `now.wall`: by the sender's clock, as far as that is known.
+  // `now.wall`: see EventPort::receive().
   void on_frame(const NodeId& from, Incarnation life, const wire::EventFrame& frame,
                 const std::shared_ptr<const void>& hold, const Now& now);
   // From now on what comes is let go of, and nobody waits for it.
   void refuse() { refuses_ = true; }
-  // This process stood still for so long: what comes in now may have waited.
-  void held_up(Nanos duration, MonoTime now) {
-    held_up_ = duration;
-    held_up_at_ = now;
-  }
   void on_mark(const NodeId& from, Incarnation life, const wire::LaneMark& mark);
   void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query, MonoTime now,
                 const std::optional<wire::PoolOffer>& offer = {});
@@ -175,6 +171,9 @@ class EventIntake final {
   // Whether it is a member, in that life, whose events arrive here.
   bool hears(const NodeId& node, Incarnation life) const;
 
+  // The lowest `seq` of this node's own events that a registration with `latest` has lost since the
+  // last call. Call it before take_control(), which tells the other publishers.
+  std::optional<std::uint64_t> take_own_losses(const NodeId& self);
   // Messages for the control lane.
   std::vector<std::pair<NodeId, Bytes>> take_control(MonoTime now);
   bool has_control() const { return !control_.empty() || touched_; }
@@ -242,7 +241,10 @@ class EventIntake final {
 
     NodeId node;
     Incarnation life = 0;
-    Nanos clock{0};  // its time of day, from the time here
+    // How far its time of day is at least ahead of the time here: by pings, and by its requests.
+    std::optional<Nanos> clock, clock_by_requests;
+    wire::LossReport losses;
+    std::uint64_t lost_bytes = 0;  // The window's count, as of the last report.
     ByteWindowReceiver window;
     wire::BlobAssembler blobs;
     MonoTime piece_at{};  // when the last piece came
@@ -284,7 +286,12 @@ class EventIntake final {
   Placed place_request(const EventOrigin& origin, const wire::EventMessage& event,
                        const wire::EventExtras& extras, MonoTime now);
   static Nanos to_patience(std::uint64_t millis);
-  Nanos age(const EventOrigin& origin, const wire::EventMessage& event, MonoTime now) const;
+  Nanos age(const EventOrigin& origin, const wire::EventMessage& event, MonoTime now);
+  std::uint64_t push_latest(Taker& taker, const EventOrigin& origin, const wire::EventMessage& event);
+  void collect_losses(Taker& taker);
+  void note_loss(const NodeId& publisher, std::uint64_t from);
+  void lose_payloads(const Source& source, std::size_t count);
+  void report_losses();
   Placed place_latest(const EventOrigin& origin, const wire::EventMessage& event, RegistrationId id,
                       MonoTime now);
   bool take_answer(const EventOrigin& origin, const wire::EventMessage& event);
@@ -326,8 +333,7 @@ class EventIntake final {
   MonoTime counted_at_{};
   MonoTime resume_at_ = kNever;
   MonoTime idle_at_ = kNever;  // when to look for payloads whose rest does not come
-  MonoTime held_up_at_ = MonoTime::min();
-  Nanos held_up_{0};
+  std::map<NodeId, std::uint64_t> losses_;  // Not yet reported. See wire::LossReport::from.
   std::uint64_t sessions_ = 0;     // opened to any sender that was forgotten: the most
   std::uint64_t lost_before_ = 0;  // bytes, of senders that were forgotten
   Counts counts_;

@@ -1,19 +1,12 @@
-// EventIntake: events that are more than that: requests, which somebody waits for, the answers to
-// this node's own, and the latest events, for one registration.
+// EventIntake: events that are more than that: requests, which somebody waits for, and the answers to
+// this node's own.
 #include <algorithm>
 
-#include "core/event/event_id.h"
 #include "core/event/event_intake.h"
 #include "core/event/event_lane.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {
-namespace {
-
-// For so long after this process stood still there is mail that has waited for it.
-constexpr Millis kCatchUp{2'000};
-
-}  // namespace
 
 // Nanoseconds can't say as much.
 Nanos EventIntake::to_patience(std::uint64_t millis) {
@@ -39,29 +32,17 @@ EventIntake::Placed EventIntake::place_special(const EventOrigin& origin,
   return placed;
 }
 
-// The publisher has decided that it is offered the event; whether it still stands there, and has had
-// nothing newer, shows here.
-EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin,
-                                              const wire::EventMessage& event, RegistrationId id,
-                                              MonoTime now) {
-  const auto standing = registrations_.offered(event.topic, 0);
-  if (!standing || !std::binary_search(standing->begin(), standing->end(), id)) {
-    return Placed::kTaken;
-  }
-  Taker& taker = takers_.at(id);
-  const auto event_id = headrace::event_id(origin.node, origin.life, event.seq);
-  if (taker.latest && taker.latest->has(event.topic, event_id)) return Placed::kTaken;
-  return place({event.depth, {&taker}, false}, origin, event, 0, now);  // as if it stood there alone
-}
-
-// How long an event has waited for this process to go on. If the clocks of two nodes don't agree, it is
-// at most that long.
-Nanos EventIntake::age(const EventOrigin& origin, const wire::EventMessage& event,
-                       MonoTime now) const {
+// How long a request has at least been on its way, for example behind a pulled cable. Until a ping
+// has measured the sender's clock, the quickest of its requests counts as having taken no time.
+Nanos EventIntake::age(const EventOrigin& origin, const wire::EventMessage& event, MonoTime now) {
+  constexpr WallTime kLatestSent{std::chrono::sys_days{std::chrono::year{2100} / 1 / 1}};
+  if (origin.published_at != kNever) return now - origin.published_at;
   const auto at = sources_.find(origin.node);
-  if (at == sources_.end() || now - kCatchUp > held_up_at_) return Nanos{0};
-  const Nanos there = now.time_since_epoch() + at->second->clock;
-  return std::clamp<Nanos>(there - event.time.time_since_epoch(), Nanos{0}, held_up_);
+  if (at == sources_.end() || event.time < WallTime{} || event.time > kLatestSent) return Nanos{0};
+  Source& source = *at->second;
+  const Nanos ahead = event.time.time_since_epoch() - now.time_since_epoch();
+  source.clock_by_requests = std::max(ahead, source.clock_by_requests.value_or(ahead));
+  return std::max(source.clock.value_or(*source.clock_by_requests) - ahead, Nanos{0});
 }
 
 // The queues that take a request share an Asked, which tells when none of them has it any more.

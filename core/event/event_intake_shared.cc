@@ -53,7 +53,7 @@ bool EventIntake::take_shared(Source& source, Pending& pending, wire::EventMessa
     if (!take_event(source, origin, event, 0, now)) return false;
     ++counts_.shared;
   } else {
-    ++counts_.lost;
+    lose_payloads(source, 1);
   }
   if (next.size > limits::kChunkBytes) source.window.report();  // Few of these are in flight.
   pending.shared_bytes -= next.size;

@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "core/event/event_backlog.h"
+#include "core/event/latest_feed.h"
 #include "core/event/link_speed.h"
 #include "core/flow/byte_window.h"
 #include "core/wire/event.h"
@@ -134,7 +135,10 @@ class EventLane final {
   std::deque<EventWaiting> waiting;  // of no topic that the backlog holds
   std::size_t held = 0;              // bytes of the events that wait without their publisher
   bool open = true;    // its node is a member
-  std::uint64_t served = 0;  // its last registration that was looked at for the latest events
+  LatestFeed latest;
+  std::vector<std::weak_ptr<EventParcel>> latest_page;  // The last events that `latest` gave.
+  std::uint64_t latest_end = 0;    // Where the last page that has left ends in the window.
+  std::uint64_t loss_reports = 0;  // The last wire::LossReport::number of this session.
   bool ready = false;  // in the list of those that have frames
   bool due = false;    // in the list of those that may have mail
   // Events for that node that were dropped, and how many of them it was told of.

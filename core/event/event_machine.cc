@@ -73,6 +73,7 @@ std::shared_ptr<EventParcel> EventMachine::place(wire::EventMessage event, const
 // Delivers to this node's registrations. Without room, the event waits if it may, or is dropped.
 void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoTime now) {
   EventOrigin origin{self_.node, self_.life, parcel, parcel->size()};
+  origin.published_at = now;
   if (!local_.empty()) resume_local(now);  // Waiting events go first.
   const bool behind = std::any_of(local_.begin(), local_.end(), [&](const Local& earlier) {
     return earlier.parcel->event.topic == parcel->event.topic;
@@ -98,6 +99,9 @@ void EventMachine::drop_local(EventParcel& parcel) {
   ++local_dropped_;
   ++sender_.topics().of(parcel.event.topic).dropped;
   sender_.slow().dropped(self_.node, 1);
+  if (!sender_.retained().holds(parcel.event)) return;
+  own_latest_.on_missed(parcel.event.seq);
+  resume_due_ = true;  // Makes the sending thread read next_timer() again.
 }
 
 // Events of one topic keep their order. A slow registration delays no other topic.
@@ -244,6 +248,8 @@ void EventMachine::apply(const LocalRegistrations::Changed& changed) {
   if (!changed) return;
   // The pattern has been parsed already, so the change cannot fail.
   HEADRACE_CHECK(sender_.router().change_interest(self_.node, *changed).has_value());
+  changed->held ? own_latest_.add(changed->interest, sender_.latest_finder())
+                : own_latest_.remove(changed->interest);
   if (is_system_topic(changed->interest.topic)) {
     HEADRACE_CHECK(system_.change_interest(self_.node, *changed).has_value());
     // Other nodes need to know only whether a registration matches `$sys.job`.
@@ -255,26 +261,19 @@ void EventMachine::apply(const LocalRegistrations::Changed& changed) {
 
 Result<RegistrationId> EventMachine::add(LocalRegistration registration, MonoTime now) {
   registration.id = last_id_ + 1;
-  const auto interest = interest_of(registration);
   const auto changed = intake_.add(std::move(registration));
   if (!changed) return fail(changed.error());
   ++last_id_;
   apply(*changed);
-  if (interest.latest != 0) place_latest(interest, now);
+  place_latest(now);
   return last_id_;
 }
 
 // Delivers this node's retained events. Other nodes send theirs when they see the registration.
-void EventMachine::place_latest(const Interest& interest, MonoTime now) {
-  for (const auto& retained : sender_.latest_for(interest)) {
-    wire::EventMessage event = retained->event;
-    wire::EventExtras extras;
-    decode_extras(event.extras, extras);
-    extras.latest = interest.latest;
-    const auto encoded = encode_extras(extras);
-    event.extras = encoded;
-    place_local(std::make_shared<EventParcel>(event, retained->payload), now);
-  }
+void EventMachine::place_latest(MonoTime now) {
+  if (own_latest_.is_idle()) return;
+  own_latest_.plan(sender_.latest_finder(), now);
+  while (const auto parcel = sender_.next_latest(own_latest_)) place_local(parcel, now);
 }
 
 void EventMachine::remove(RegistrationId id) {
@@ -347,7 +346,12 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
     wire::LaneState state;
     decode(in, state);
     const bool pool_mapped = fields > 2 && in.boolean();
-    if (in.ok()) sender_.on_state(from, state, now.mono, pool_mapped);
+    const auto losses = fields > 4 ? wire::LossReport{in.u64(), in.u64()} : wire::LossReport{};
+    if (in.ok()) {
+      sender_.on_state(from, state, now.mono, pool_mapped);
+      sender_.on_loss_report(from, state.session, losses);
+      sender_.send_latest(now.mono);
+    }
   } else if (kind == number(wire::Kind::kLaneMark)) {
     wire::LaneMark mark;
     decode(in, mark);
@@ -410,6 +414,7 @@ void EventMachine::collect(const Now& now) {
     wire::Writer out(output_.advert.emplace());
     encode(out, intake_.advert());
   }
+  if (const auto from = intake_.take_own_losses(self_.node)) own_latest_.on_missed(*from);
   append(output_.control, sender_.take_control());
   append(output_.control, intake_.take_control(now.mono));
   append(output_.sent, sender_.take_over());
@@ -421,6 +426,7 @@ void EventMachine::tick(MonoTime now) {
   sender_.tick(now);
   intake_.resume(now);
   if (now >= local_at_) resume_local(now);
+  place_latest(now);
   while (!leaving_.empty() && leaving_.front().second <= now)
     remove_member(NodeId(leaving_.front().first), now);
   requests_.tick(now);
@@ -429,7 +435,7 @@ void EventMachine::tick(MonoTime now) {
 
 MonoTime EventMachine::next_timer() const {
   auto at = std::min({sender_.next_timer(), intake_.next_timer(), requests_.next_timer(), local_at_,
-                      sender_.slow().next_timer(), intake_.next_slow()});
+                      sender_.slow().next_timer(), intake_.next_slow(), own_latest_.next_timer()});
   if (!leaving_.empty()) at = std::min(at, leaving_.front().second);
   for (const auto& one : waiting_) at = std::min(at, one.deadline);
   return at;

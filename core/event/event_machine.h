@@ -111,7 +111,6 @@ class EventMachine final {
   void on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now);
   bool hears_jobs() const { return of_jobs_ > 0; }
   // The number of nodes that an event on `topic` would go to. 0 for an invalid topic.
-  bool is_opening(std::string_view topic) const { return sender_.is_opening(topic); }
   std::size_t match_count(std::string_view topic, Scope scope = {}) const {
     return sender_.router().match_count(topic, scope);
   }
@@ -148,7 +147,7 @@ class EventMachine final {
   void remove_leaving_member(const NodeId& node, MonoTime now);
   static constexpr Millis kLastFramesWithin{500};
   void forget_member(const NodeId& node, MonoTime now);
-  // `now.wall` is the time on the sender's clock, as far as that clock is known.
+  // See EventPort::receive() for `now.wall`.
   void receive(const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame, const Now& now);
   // Accepts no more events from other nodes, so that the callbacks can finish.
@@ -160,9 +159,9 @@ class EventMachine final {
            intake_.has_runnable();
   }
   Output take_output(MonoTime now);
-  // Grows when an event stops waiting, and when the known registrations change.
+  // Grows when an event stops waiting, a window opens, or the known registrations change.
   std::uint64_t changes() const {
-    return sender_.settled() + local_settled_ + sender_.router().changes();
+    return sender_.settled() + sender_.opened() + local_settled_ + sender_.router().changes();
   }
 
   // --- Sending
@@ -205,7 +204,7 @@ class EventMachine final {
   void place_local(const std::shared_ptr<EventParcel>& parcel, MonoTime now);
   void resume_local(MonoTime now);
   void drop_local(EventParcel& parcel);
-  void place_latest(const Interest& interest, MonoTime now);
+  void place_latest(MonoTime now);
   void apply(const LocalRegistrations::Changed& changed);
   void see_to_requests(MonoTime now);
   void settle(MonoTime now);
@@ -221,6 +220,7 @@ class EventMachine final {
   std::uint64_t system_seq_ = 0;
   EventIntake intake_;
   OpenRequests requests_;
+  LatestFeed own_latest_;  // For this node's own registrations.
   Bytes answer_extras_;
   std::deque<Local> local_;     // Events that wait for room in this node's registrations.
   MonoTime local_at_ = kNever;  // when to try again

@@ -237,8 +237,7 @@ void EventSender::place(const std::vector<NoRoom>& without_room,
     lane.window.admit(cost, now);
     const bool awaited = waits(lane, *parcel);
     if (!awaited && !(keeps_until_open(lane, *parcel) && hold(lane, *parcel))) {
-      ++parcel->dropped;
-      count_dropped(lane, parcel->event.topic);
+      drop(lane, *parcel);
       continue;
     }
     if (!lane.waits()) waiting_.push_back(&lane);
@@ -250,11 +249,7 @@ void EventSender::place(const std::vector<NoRoom>& without_room,
 // For an event in pieces, or one behind such.
 void EventSender::line_up(EventLane& lane, EventWaiting event, MonoTime now) {
   event.awaited = !may_hold(*event.parcel) || !hold(lane, *event.parcel);
-  if (event.awaited && !waits(lane, *event.parcel)) {
-    ++event.parcel->dropped;
-    count_dropped(lane, event.parcel->event.topic);
-    return;
-  }
+  if (event.awaited && !waits(lane, *event.parcel)) return drop(lane, *event.parcel);
   event.parcel->waiting += event.awaited;
   if (!lane.waits()) waiting_.push_back(&lane);
   lane.line_up(std::move(event));
@@ -300,8 +295,7 @@ void EventSender::cancel(EventParcel& parcel, MonoTime now) {
       continue;
     }
     --parcel.waiting;
-    ++parcel.dropped;
-    count_dropped(*lane, parcel.event.topic);
+    drop(*lane, parcel);
     promote(*lane, now);
   }
 }
@@ -359,8 +353,7 @@ void EventSender::drop_waiting(EventLane& lane, Dropped which) {
                                     : which != Dropped::kImpatient;
     if (!goes && which != Dropped::kAll) return false;
     settle(lane, event);
-    ++event.parcel->dropped;
-    count_dropped(lane, event.parcel->event.topic);
+    drop(lane, *event.parcel);
     return true;
   };
   std::erase_if(lane.waiting, dropped);
@@ -396,6 +389,7 @@ void EventSender::close_lane(EventLane& lane) {
   queued_ -= lane.bytes();
   count_lost({}, lane.clear());
   lane.on_room();
+  lane.latest.on_missed(0);  // If the node returns, it has missed all that was published meanwhile.
   lane.open = lane.ready = lane.due = false;
   std::erase(ready_, &lane);
   std::erase(due_, &lane);
@@ -418,7 +412,8 @@ Result<void> EventSender::set_member(const NodeId& node, Incarnation life, Bytes
     lane = &open_lane(node, life);
   }
   if (auto set = router_.set_advert(node, interests); !set) return set;
-  note_latest(*lane, interests);
+  lane->latest.follow(interests.interests, latest_finder());
+  if (!lane->latest.is_idle()) owed_latest_.insert(node);
   lane->open = true;
   lane->window.on_alive();
   beat_ = true;
@@ -454,12 +449,15 @@ void EventSender::on_state(const NodeId& node, const wire::LaneState& state, Mon
   const auto still = lane->window.still_since();
   const bool room = lane->window.on_state(state, now);
   if (lane->window.still_since() != still) lane->moved();
+  if (lane->window.session() != before) ++opened_;
   if (before.exists() && lane->window.session() != before) {
     // The frames belong to a session that is over: nobody would take them.
     queued_ -= lane->bytes();
     count_dropped(*lane, {}, lane->clear());
     lane->ready = false;
     std::erase(ready_, lane);
+    lane->loss_reports = 0;
+    repeat_latest(*lane, 0);
   }
   lane->on_released(now);
   if (lane->gathers()) fill(*lane, [&] { lane->stop_gathering(); });
@@ -537,6 +535,7 @@ void EventSender::collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>
 }
 
 void EventSender::tick(MonoTime now) {
+  send_latest(now);
   if (now >= period_at_) on_period(now);
   if (beat_ && period_at_ == kNever) period_at_ = now + kWindowPeriod;
   if (waiting_.empty() || now < look_at_) return;
@@ -581,7 +580,8 @@ void EventSender::on_period(MonoTime now) {
 }
 
 MonoTime EventSender::next_timer() const {
-  const auto at = beat_ && period_at_ == kNever ? MonoTime::min() : period_at_;
+  const auto at =
+      std::min(beat_ && period_at_ == kNever ? MonoTime::min() : period_at_, next_latest_timer());
   return waiting_.empty() ? at : std::min(at, look_at_);
 }
 

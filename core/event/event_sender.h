@@ -25,6 +25,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -96,10 +97,14 @@ class EventSender final {
   void retain(const wire::EventMessage& event, PayloadCopy payload, std::string_view holder = {}) {
     retained_.put(event, std::move(payload), holder);
   }
-  // What a registration of that interest is to get of these. For other nodes' it is found out by
-  // set_member(), and send_latest() sends it.
-  std::vector<std::shared_ptr<EventParcel>> latest_for(const Interest& interest) const;
+  // See LatestFeed::Find. The router must know the interest.
+  LatestFeed::Find latest_finder() const;
+  // The next event of the feed, addressed to its registration. Null if there is none.
+  std::shared_ptr<EventParcel> next_latest(LatestFeed& feed) const;
+  // Sends other nodes the retained events that they are owed, as far as their windows have room.
   void send_latest(MonoTime now);
+  void on_loss_report(const NodeId& node, const wire::Session& session, const wire::LossReport& report);
+  const RetainedEvents& retained() const { return retained_; }
 
   // The nodes that the last event offered was for, this one included.
   std::vector<NodeId> last_destinations() const;
@@ -140,8 +145,11 @@ class EventSender final {
   MonoTime next_timer() const;
   // For the end: whether all that was published has arrived at the nodes that move. Has them asked.
   bool all_arrived(MonoTime now);
-  // Whether `topic` has listeners, but none of their nodes has opened its window yet.
-  bool is_opening(std::string_view topic) const;
+  // The nodes with listeners at a topic, by whether they have opened their windows yet.
+  struct Listeners {
+    std::size_t open = 0, opening = 0;
+  };
+  Listeners listeners(std::string_view topic) const;
   std::size_t unconfirmed_nodes() const;  // Includes the nodes that do not move.
   // A window also stalls while its link is slow, or carries jobs. If this function returns true, report
   // the nodes whose connections advance. The events for those nodes are kept.
@@ -151,6 +159,7 @@ class EventSender final {
   std::uint64_t offered() const { return seq_; }      // events
   std::uint64_t dropped() const { return dropped_; }  // copies
   std::uint64_t settled() const { return settled_; }  // copies that waited, and do no more
+  std::uint64_t opened() const { return opened_; }    // windows
   std::size_t queued_bytes() const { return queued_; }
   std::size_t held_bytes() const { return held_; }  // taken over, where payloads go in pieces
   // Whether a fast lane has taken over more than so many bytes that it has not yet sent.
@@ -199,7 +208,8 @@ class EventSender final {
   enum class Dropped : std::uint8_t { kImpatient, kHeld, kAll };
   void drop_waiting(EventLane& lane, Dropped which);
   bool drop_stalled(const EventLane& wanting);
-  void count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events = 1);
+  void count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events);
+  void drop(EventLane& lane, EventParcel& parcel);
   // Blames no node for being slow. The topic is empty if it is not known.
   void count_lost(std::string_view topic, std::uint64_t events) {
     topics_.of(topic).dropped += events;
@@ -207,7 +217,9 @@ class EventSender final {
   }
   void collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>& out);
   void on_period(MonoTime now);
-  void note_latest(EventLane& lane, const RegistrationAdvert& advert);
+  void send_latest(EventLane& lane, MonoTime now);
+  void repeat_latest(EventLane& lane, std::uint64_t from);
+  MonoTime next_latest_timer() const;
 
   Self self_;
   EventRouter router_;
@@ -234,13 +246,14 @@ class EventSender final {
   MonoTime link_news_at_{};
   std::vector<std::shared_ptr<EventParcel>> over_;
   RetainedEvents retained_;
-  std::vector<std::pair<NodeId, Interest>> asked_latest_;
+  std::set<NodeId> owed_latest_;  // Includes each open lane whose LatestFeed is not idle.
   std::uint64_t seq_ = 0;
   std::uint64_t answers_ = 0;  // sent
   std::uint64_t dropped_ = 0;
   TopicCounters topics_;
   SlowWatch<NodeId> slow_;
   std::uint64_t settled_ = 0;
+  std::uint64_t opened_ = 0;
   std::size_t queued_ = 0;
   std::size_t held_ = 0;
   bool beat_ = false;  // a lane needs its periods

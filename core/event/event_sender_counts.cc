@@ -11,6 +11,12 @@ void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::ui
   slow_.dropped(lane.node(), events);
 }
 
+void EventSender::drop(EventLane& lane, EventParcel& parcel) {
+  ++parcel.dropped;
+  count_dropped(lane, parcel.event.topic, 1);
+  if (retained_.holds(parcel.event)) repeat_latest(lane, parcel.event.seq);
+}
+
 void EventSender::count_links(call::LinkTotals& links) const {
   for (const auto& [node, lane] : lanes_) {
     links[node].events_sent = lane->events_sent;
@@ -23,18 +29,22 @@ std::size_t EventSender::unconfirmed_nodes() const {
       lanes_, [](const auto& lane) { return lane.second->is_unconfirmed(); }));
 }
 
-bool EventSender::is_opening(std::string_view topic) const {
+EventSender::Listeners EventSender::listeners(std::string_view topic) const {
   const auto route = router_.route(topic);
-  if (!route || route->local) return false;
-  std::vector<NodeId> nodes = route->remotes;
-  for (const auto& wisher : route->wishers) nodes.push_back(wisher.node);
+  if (!route) return {};
+  std::set<NodeId> nodes(route->remotes.begin(), route->remotes.end());
+  if (route->local) nodes.insert(self_.node);
+  for (const auto& wisher : route->wishers) nodes.insert(wisher.node);
   for (const auto& group : route->groups) {
-    for (const auto& member : group.members) nodes.push_back(member.node);
+    for (const auto& member : group.members) nodes.insert(member.node);
   }
-  return !nodes.empty() && std::ranges::all_of(nodes, [this](const NodeId& node) {
+  Listeners listeners;
+  for (const NodeId& node : nodes) {
     const auto lane = lanes_.find(node);
-    return lane != lanes_.end() && !lane->second->window.session().exists();
-  });
+    ++(lane == lanes_.end() || lane->second->window.session().exists() ? listeners.open
+                                                                       : listeners.opening);
+  }
+  return listeners;
 }
 
 bool EventSender::wants_link_news(MonoTime now) const {

@@ -16,11 +16,11 @@ void RetainedEvents::erase(std::string_view topic) {
   if (at == by_topic_.end()) return;
   const Place place = std::move(at->second);
   by_topic_.erase(at);
-  const auto bytes = (*place.event)->size();
+  const auto bytes = place.event->second->size();
   bytes_ -= bytes;
   topic_shares_.release(place.holder, 1);
   byte_shares_.release(place.holder, bytes);
-  if (!place.holder.empty()) by_holder_.erase({place.holder, place.number});
+  if (!place.holder.empty()) by_holder_.erase({place.holder, place.event->first});
   events_.erase(place.event);
 }
 
@@ -33,21 +33,40 @@ void RetainedEvents::put(const wire::EventMessage& event, PayloadCopy payload,
                          std::string_view holder) {
   erase(event.topic);
   if (event.params.empty() && event.payload.empty()) return;
-  const auto kept =
-      events_.insert(events_.end(), std::make_shared<EventParcel>(event, std::move(payload)));
-  const std::string_view topic = (*kept)->event.topic;
-  by_topic_.emplace(topic, Place{kept, std::string(holder), ++last_number_});
-  bytes_ += (*kept)->size();
+  const auto kept = events_.emplace_hint(events_.end(), ++last_number_,
+                                         std::make_shared<EventParcel>(event, std::move(payload)));
+  const std::string_view topic = kept->second->event.topic;
+  by_topic_.emplace(topic, Place{kept, std::string(holder)});
+  bytes_ += kept->second->size();
   if (!holder.empty()) {
     by_holder_.emplace(std::pair(std::string(holder), last_number_), topic);
     topic_shares_.take(holder, 1);
-    byte_shares_.take(holder, (*kept)->size());
+    byte_shares_.take(holder, kept->second->size());
     enforce(topic_shares_, holder);
     enforce(byte_shares_, holder);
   }
   while (events_.size() > limits::kRetainedTopics || bytes_ > limits::kRetainedBytes) {
-    erase(events_.front()->event.topic);
+    erase(events_.begin()->second->event.topic);
   }
+}
+
+bool RetainedEvents::holds(const wire::EventMessage& event) const {
+  const auto at = by_topic_.find(event.topic);
+  return at != by_topic_.end() && at->second.event->second->event.seq == event.seq;
+}
+
+std::vector<std::uint64_t> RetainedEvents::candidates_for(std::string_view pattern) const {
+  std::vector<std::uint64_t> numbers;
+  const auto wildcard = pattern.find_first_of("*>");
+  std::string prefix(pattern.substr(0, wildcard));
+  if (wildcard == std::string_view::npos) {
+    if (const auto at = by_topic_.find(pattern); at != by_topic_.end())
+      numbers.push_back(at->second.event->first);
+    prefix += '.';
+  }
+  for (auto at = by_topic_.lower_bound(prefix); at != by_topic_.end() && at->first.starts_with(prefix); ++at)
+    numbers.push_back(at->second.event->first);
+  return numbers;
 }
 
 }  // namespace headrace

@@ -7,12 +7,12 @@
 #pragma once
 
 #include <cstddef>
-#include <list>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <vector>
 
 #include "core/base/shares.h"
 #include "core/event/event_lane.h"
@@ -21,7 +21,8 @@ namespace headrace {
 
 class RetainedEvents final {
  public:
-  using Events = std::list<std::shared_ptr<EventParcel>>;  // oldest first
+  // By a number that counts the events which were put, so the oldest comes first.
+  using Events = std::map<std::uint64_t, std::shared_ptr<const EventParcel>>;
 
   RetainedEvents();
 
@@ -29,20 +30,23 @@ class RetainedEvents final {
   // takes that away. `payload`: a copy of it, if there is one; else it is made here.
   void put(const wire::EventMessage& event, PayloadCopy payload = {}, std::string_view holder = {});
   const Events& events() const { return events_; }
+  bool holds(const wire::EventMessage& event) const;
+  // The numbers of the events that a valid `pattern` may match. Its words before the first wildcard
+  // select them, so the cost does not depend on other topics.
+  std::vector<std::uint64_t> candidates_for(std::string_view pattern) const;
 
  private:
   struct Place {
     Events::iterator event;
     std::string holder;
-    std::uint64_t number = 0;  // Counts the events that were put.
   };
 
   void erase(std::string_view topic);
   void enforce(const Shares& shares, std::string_view newest);
 
   Events events_;
-  std::unordered_map<std::string_view, Place> by_topic_;  // views into the events
-  // The topics of the events that have a holder, by holder and Place::number.
+  std::map<std::string_view, Place> by_topic_;  // views into the events
+  // The topics of the events that have a holder, by holder and number.
   std::map<std::pair<std::string, std::uint64_t>, std::string_view> by_holder_;
   std::uint64_t last_number_ = 0;
   Shares topic_shares_;

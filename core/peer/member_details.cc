@@ -26,6 +26,11 @@ std::optional<Micros> MemberDetails::clock_skew(const NodeId& member) const {
   return pings == pings_.end() ? std::nullopt : pings->second.clock_skew();
 }
 
+std::optional<WallTime> MemberDetails::earliest_time_at(const NodeId& member, MonoTime now) const {
+  const auto pings = pings_.find(member);
+  return pings == pings_.end() ? std::nullopt : pings->second.earliest_time(now);
+}
+
 // The median, so that one wrong clock among three or more does not make the others look wrong.
 Micros MemberDetails::own_clock_skew() const {
   std::vector<Micros> skews;

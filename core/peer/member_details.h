@@ -30,6 +30,8 @@ class MemberDetails final {
 
   // How far the member's clock is ahead of this node's.
   std::optional<Micros> clock_skew(const NodeId& member) const;
+  // See PingFigures::earliest_time().
+  std::optional<WallTime> earliest_time_at(const NodeId& member, MonoTime now) const;
   // How far this node's clock is from the clocks of most other stores.
   Micros own_clock_skew() const;
   // The caller adds what only the store knows: `draining`, and that the node is superseded.

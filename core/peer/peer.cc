@@ -124,8 +124,6 @@ void Peer::on_moved(const Now& now, const wire::Description& about) {
 
 void Peer::held_up(const Now& now, Nanos duration) {
   node_.membership.held_up(now.mono, duration);
-  node_.events.held_up(duration, now.mono);
-  held_up_at_ = now.mono;
   intake_.held_up();
   progress_->held_up(duration);
   if (engine_) engine_->held_up(duration);

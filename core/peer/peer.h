@@ -129,6 +129,7 @@ class Peer final : private NodePort {
 
   // --- What it knows.
   bool ready() const { return node_.membership.ready() || is_superseded(); }
+  bool has_view() const { return node_.membership.has_view(); }
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
   const Installation& installation() const { return node_.installation; }
   std::size_t live_leaves() const { return node_.membership.leaves().live(); }
@@ -196,7 +197,6 @@ class Peer final : private NodePort {
   bool resumes_ = false;  // some of these need not wait
   Bytes registrations_;
   LoopbackWarning loopback_warning_;
-  MonoTime held_up_at_ = MonoTime::min();
   std::optional<HostedSet> stored_set_;  // The router's UsedSet, as the store has it.
   bool was_ready_ = false;
 

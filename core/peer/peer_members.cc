@@ -24,11 +24,8 @@ Reach reach_of(const MemberRecord& member, bool moved, BytesView route) {
 
 }  // namespace
 
-// Only who has stood still must know how old the mail is.
 Now Peer::by_clock_of(const NodeId& node, const Now& now) const {
-  constexpr std::chrono::seconds kCatchUp{5};
-  const auto skew = now.mono - kCatchUp > held_up_at_ ? std::nullopt : member_details_.clock_skew(node);
-  return {now.mono, now.wall + skew.value_or(Micros{0})};
+  return {now.mono, member_details_.earliest_time_at(node, now.mono).value_or(WallTime{})};
 }
 
 void Peer::follow_membership() {

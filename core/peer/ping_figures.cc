@@ -31,6 +31,13 @@ void PingFigures::answered(MonoTime now, Nanos took, std::optional<WallTime> the
   const bool other = skew_ && std::chrono::abs(measured.ahead - skew_->ahead) >
                                   measured.error + skew_->error_at(now);
   if (better || other) skew_ = measured;
+  own_clock_ = ours.time_since_epoch() - now.time_since_epoch();
+}
+
+std::optional<WallTime> PingFigures::earliest_time(MonoTime now) const {
+  if (!skew_) return {};
+  const Nanos ahead = own_clock_ + skew_->ahead - skew_->error_at(now);
+  return WallTime{std::chrono::floor<Micros>(now.time_since_epoch() + ahead)};
 }
 
 Micros PingFigures::round_trip() const {

@@ -1,5 +1,5 @@
 // What pings tell of the way to one member: how long they take, and how far its clock is off. Shown
-// to people; all that is decided by it is how old the events are that waited while this node stood still.
+// to people; all that is decided by it is how long a request has been on its way.
 #pragma once
 
 #include <optional>
@@ -17,6 +17,8 @@ class PingFigures final {
   Micros round_trip() const;  // smoothed
   // How far the member's clock is ahead of ours, to half the shortest round trip.
   std::optional<Micros> clock_skew() const;
+  // The earliest time that the member's clock can show, even if this node's clock has been set since.
+  std::optional<WallTime> earliest_time(MonoTime now) const;
 
  private:
   struct Skew {
@@ -28,6 +30,7 @@ class PingFigures final {
 
   std::optional<Nanos> round_trip_;
   std::optional<Skew> skew_;
+  Nanos own_clock_{};  // How far this node's time of day was ahead of its monotonic time at the last answer.
 };
 
 }  // namespace headrace

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/base/utf8.h"
+#include "core/topic/foreign_syntax.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {
@@ -72,7 +73,10 @@ Result<void> check_name(std::string_view text, NameKind kind) {
   const char* fault = name_fault(text, kind);
   if (fault == nullptr) return {};
   const char* what = kind == NameKind::kTopic ? "topic " : "topic pattern ";
-  return fail(Code::kInvalid, what + shown(text) + " is invalid: " + fault);
+  auto message = what + shown(text) + " is invalid: " + fault;
+  if (kind == NameKind::kPattern && (text.find("/*") != text.npos || text.find("**") != text.npos))
+    message.append("; ").append(kTopicSyntax);
+  return fail(Code::kInvalid, std::move(message));
 }
 
 }  // namespace headrace

@@ -152,6 +152,12 @@ struct LaneState {
   bool operator==(const LaneState&) const = default;
 };
 
+// Accompanies a LaneState once the subscriber node has lost events that it may need as last values.
+struct LossReport {
+  std::uint64_t number = 0;  // Counts the reports. 0: nothing was lost.
+  std::uint64_t from = 0;    // The lowest `seq` that may have been lost since the previous report.
+};
+
 void encode(Writer& out, const WindowId& id);
 void decode(Reader& in, WindowId& id);
 void encode(Writer& out, const Announce& announce);

@@ -13,6 +13,7 @@
 #include "core/base/reason.h"
 #include "core/call/large_add.h"
 #include "core/router/add_parts.h"
+#include "core/topic/foreign_syntax.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/threads/interrupt.h"
 
@@ -225,6 +226,8 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
                                                           Wanted wanted,
                                                           Deadline deadline) {
   if (!is_ours()) return fail(parents());
+  if (const auto warning = foreign_syntax_warning(wanted.topic))
+    warn(warning->code, warning->text);
   auto queue =
       std::make_shared<EventQueue>(wanted.overflow, wanted.queue.value_or(0));
   {

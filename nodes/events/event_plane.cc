@@ -260,26 +260,34 @@ std::size_t EventPlane::match_count(std::string_view topic) {
   return machine_.match_count(topic);
 }
 
-bool EventPlane::is_opening(std::string_view topic) {
+bool EventPlane::expects_listeners(std::string_view topic) {
   const Lock lock(mutex_);
-  return !closed_ && machine_.is_opening(topic);
+  return !closed_ && (!knows_cluster_ || machine_.sender().listeners(topic).opening > 0);
 }
 
 Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   if (auto valid = Topic::check(topic); !valid) return valid;
   const auto deadline = deadline_after(mono_now(), timeout);
+  EventSender::Listeners listeners;
   Lock lock(mutex_);
   ++waiting_;
-  const bool heard = wait_until(room_, lock.native(), deadline, [&]() HEADRACE_REQUIRES(mutex_) {
-    return closed_ || machine_.match_count(topic) > 0;
+  wait_until(room_, lock.native(), deadline, [&]() HEADRACE_REQUIRES(mutex_) {
+    listeners = machine_.sender().listeners(topic);
+    return closed_ || listeners.open > 0;
   });
   --waiting_;
   if (closed_) return closed();
-  if (!heard) return fail(Code::kTimeout, "nobody listens at " + shown(topic) + " yet");
+  if (listeners.open == 0) {
+    return fail(Code::kTimeout,
+                listeners.opening == 0
+                    ? "nobody listens at " + shown(topic) + " yet"
+                    : "no listener at " + shown(topic) +
+                          " accepts events yet; its node is paused, cannot be reached, or is "
+                          "behind a slow link that needs a longer timeout");
+  }
   lock.unlock();
-  // Over a long link, a window takes longer to open than publish() waits for it.
-  const auto opens_by = std::min<MonoTime>(deadline, mono_now() + timers::kWindowOpensWithin);
-  Poll(Millis{1}, opens_by).until([&] { return !is_opening(topic); });
+  Poll(Millis{1}, std::min<MonoTime>(deadline, mono_now() + timers::kListenersAnswerWithin))
+      .until([&] { return !expects_listeners(topic); });
   return {};
 }
 

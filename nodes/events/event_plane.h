@@ -41,6 +41,7 @@
 #include "headrace/ids.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
+#include "nodes/events/early_requests.h"
 #include "nodes/events/evaluators.h"
 #include "nodes/events/waiting_publish.h"
 #include "transport/system/mutex.h"
@@ -55,6 +56,7 @@ struct EventPlaneConfig {
   bool shared_memory = false;
   bool sealed_pool = false;  // see PoolFile::create()
   std::size_t pool_bytes = 0;  // as NodeOptions::shared_memory_size
+  bool knows_cluster = true;   // Otherwise the loop calls on_cluster_known().
 };
 
 struct EventPlaneHooks {
@@ -128,8 +130,10 @@ class EventPlane final : public EventPort {
   void publish_system(std::string_view topic, BytesView params);
   // Nodes that an event there would go to; 0 for what is no topic.
   std::size_t match_count(std::string_view topic);
-  bool is_opening(std::string_view topic);  // See EventSender.
-  // Until match_count() is above 0, and then while is_opening(). kInvalid, kTimeout, kClosed.
+  // Whether a listener has yet to accept events, or may be unknown because this node has just started.
+  bool expects_listeners(std::string_view topic);
+  // Until a listener accepts events, and then for a moment while expects_listeners(). kInvalid,
+  // kTimeout, kClosed.
   Result<void> wait_listener(std::string_view topic, Millis timeout);
 
   // kInvalid, kFull, kClosed. `buffer` is the queue that the callback fills, if there is one. No
@@ -173,7 +177,6 @@ class EventPlane final : public EventPort {
   void forget_member(const NodeId& node) override;
   void receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame) override;
-  void held_up(Nanos duration, MonoTime now) override;
   void on_stored(const EventRow& event, std::optional<unsigned> depth) override;
   bool has_listener(const EventRow& event) override;
   EventCounts event_totals() const override;
@@ -181,6 +184,7 @@ class EventPlane final : public EventPort {
   void begin_activity_period() override;
   void list_topics(call::NodeActivity& activity) const override;
   void refuse_events();  // of others, from now on
+  void on_cluster_known();
   // A registration that the last receive() gave a single event, and whose callbacks are quick: the
   // loop may run() it itself, or must schedule it. The next receive() does the latter.
   std::optional<RegistrationId> take_lone() { return std::exchange(lone_, {}); }
@@ -275,6 +279,7 @@ class EventPlane final : public EventPort {
   std::optional<Note> first_drops(RegistrationId id, Runner& runner) HEADRACE_REQUIRES(mutex_);
   std::vector<RegistrationInfo> list_registrations(std::size_t most) const HEADRACE_REQUIRES(mutex_);
   void let_go_of(std::shared_ptr<Asked> asked);
+  void send_early_requests();
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };
   Handed hand_over(const Emit& emit, MonoTime now);
   bool rest();  // before_sleep() without a nap
@@ -312,6 +317,9 @@ class EventPlane final : public EventPort {
   std::unordered_map<RegistrationId, std::shared_ptr<Runner>> runners_ HEADRACE_GUARDED_BY(mutex_);
   std::vector<Runner*> busy_ HEADRACE_GUARDED_BY(mutex_);  // whose callbacks run
   EventMachine machine_ HEADRACE_GUARDED_BY(mutex_);
+  bool knows_cluster_ HEADRACE_GUARDED_BY(mutex_) = config_.knows_cluster;
+  EarlyRequests early_requests_ HEADRACE_GUARDED_BY(mutex_);
+  MonoTime early_requests_at_ HEADRACE_GUARDED_BY(mutex_) = kNever;  // The next look at them.
   std::atomic<std::uint64_t> last_request_{0};
   const std::shared_ptr<ReplyPath> back_;  // of answers to the requests of others
   std::optional<RegistrationId> lone_;  // the loop's own

@@ -4,6 +4,7 @@
 #include <exception>
 
 #include "core/event/event_id.h"
+#include "core/topic/foreign_syntax.h"
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
 #include "headrace/limits/shared_memory.h"
@@ -46,6 +47,9 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
                                                     Evaluators::Warn warn) {
   auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
+  // A client, which passes `warn`, has warned its own user.
+  if (auto warning = warn ? std::nullopt : foreign_syntax_warning(wanted.topic))
+    hooks_.note(warning->code, std::move(warning->text));
   auto question = registration->question;
   // A buffer without backpressure drops events itself, so its subscription does the warning.
   const bool warns_of_drops = has_default_buffer(wanted.overflow, wanted.queue.has_value()) &&
@@ -198,6 +202,7 @@ void EventPlane::close() {
   room_.notify_all();
   back_->close();
   for (auto& [parcel, done, answers] : output.requests) done(std::move(answers));
+  send_early_requests();
 }
 
 void EventPlane::run(RegistrationId id) {

@@ -71,11 +71,6 @@ void EventPlane::refuse_events() {
   machine_.refuse_events();
 }
 
-void EventPlane::held_up(Nanos duration, MonoTime now) {
-  const Lock lock(mutex_);
-  machine_.intake().held_up(duration, now);
-}
-
 // Whether one event has come since then, for one registration with quick callbacks.
 bool EventPlane::is_lone(std::uint64_t received,
                          const std::vector<RegistrationId>& runnable) const {
@@ -148,12 +143,14 @@ void EventPlane::tick(MonoTime now) {
     machine_.on_sending(nodes, now);
   }
   machine_.tick(now);
+  const bool has_early_requests = now >= early_requests_at_;
   leave(lock);
+  if (has_early_requests) send_early_requests();
 }
 
 MonoTime EventPlane::next_timer() const {
   const Lock lock(mutex_);
-  return machine_.next_timer();
+  return std::min(machine_.next_timer(), early_requests_at_);
 }
 
 bool EventPlane::all_arrived() {

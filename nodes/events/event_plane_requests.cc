@@ -1,7 +1,9 @@
 // EventPlane: sending requests and answering them.
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
 #include "headrace/limits/messages.h"
@@ -14,6 +16,18 @@ namespace {
 
 // How long a reply waits for room at a requester that makes progress.
 constexpr Millis kAnswerPatience{30'000};
+constexpr Millis kLookAtEarlyRequests{5};
+
+std::uint64_t to_patience(Millis timeout) {
+  return static_cast<std::uint64_t>(std::max<Millis::rep>(timeout.count(), 1));
+}
+
+Bytes with_patience(BytesView encoded, Millis timeout) {
+  wire::EventExtras extras;
+  decode_extras(encoded, extras);
+  extras.patience = to_patience(timeout);
+  return encode_extras(extras);
+}
 
 }  // namespace
 
@@ -89,7 +103,7 @@ std::uint64_t EventPlane::request(std::string_view topic, BytesView params, Byte
   extras.headers = options.headers;
   extras.verdicts = verdicts;
   extras.request = number;
-  extras.patience = static_cast<std::uint64_t>(std::max<Millis::rep>(timeout.count(), 1));
+  extras.patience = to_patience(timeout);
   const auto encoded = encode_extras(extras);
   const auto copy = prepare_payload(topic, payload, {});
   OpenRequests::Request request{{}, all};
@@ -100,6 +114,18 @@ std::uint64_t EventPlane::request(std::string_view topic, BytesView params, Byte
   Result<void> asked = fail(Code::kClosed, "the node is closed");
   if (!is_shut()) {
     const wire::EventMessage event{0, hooks_.wall(), topic, 0, params, payload, 0, encoded};
+    const bool is_early =
+        !early_requests_.empty() || (!knows_cluster_ && (all || machine_.match_count(topic) == 0));
+    if (is_early && early_requests_.size() < limits::kOpenRequests && Topic::check(topic) &&
+        !is_system_topic(topic)) {
+      const auto leaves_from = EarlyRequests::leaves_from(request, now);
+      early_requests_.add(
+          {number, std::make_shared<EventParcel>(event, copy), std::move(request), leaves_from});
+      early_requests_at_ = now;
+      machine_.wake_sender();
+      leave(lock);
+      return number;
+    }
     asked = machine_.ask(number, event, copy, request, now);
   }
   leave(lock);
@@ -109,7 +135,46 @@ std::uint64_t EventPlane::request(std::string_view topic, BytesView params, Byte
 
 void EventPlane::forget_request(std::uint64_t number) {
   const Lock lock(mutex_);
+  early_requests_.forget(number);
   machine_.forget_request(number);
+}
+
+void EventPlane::on_cluster_known() {
+  const Lock lock(mutex_);
+  knows_cluster_ = true;
+}
+
+// Sends the requests whose receivers are known by now, and fails those whose time is over.
+void EventPlane::send_early_requests() {
+  std::vector<std::pair<OpenRequests::Done, Error>> failed;
+  Lock lock(mutex_);
+  const auto now = hooks_.mono();
+  std::set<std::string_view> held;  // Topics.
+  const auto is_due = [&](const EarlyRequests::Request& one) HEADRACE_UNCHECKED {
+    const auto topic = one.parcel->event.topic;
+    if (knows_cluster_ || closed_ || now >= one.open.deadline) return true;
+    if (now < one.leaves_from || machine_.match_count(topic) == 0) held.insert(topic);
+    return !held.contains(topic);
+  };
+  for (auto& [number, parcel, open, leaves_from] : early_requests_.take(is_due)) {
+    Result<void> asked = fail(Code::kClosed, "the node is closed");
+    if (!closed_ && now < open.deadline) {
+      wire::EventMessage event = parcel->event;
+      const auto extras =
+          with_patience(event.extras, std::chrono::floor<Millis>(open.deadline - now));
+      event.extras = extras;
+      event.time = hooks_.wall();
+      asked = machine_.ask(number, event, parcel->payload, open, now);
+    } else if (!closed_) {
+      asked = fail(Code::kTimeout, "the request at " + shown(parcel->event.topic) +
+                                       " has not been sent, because this node has not found a "
+                                       "receiver since its start");
+    }
+    if (!asked) failed.emplace_back(std::move(open.done), asked.error());
+  }
+  early_requests_at_ = early_requests_.empty() ? kNever : now + kLookAtEarlyRequests;
+  leave(lock);
+  for (auto& [done, error] : failed) done(fail(std::move(error)));
 }
 
 // --- Receiving requests

@@ -122,6 +122,7 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
     const bool has_room = other_clusters_.size() < kOtherClusters;
     if (hooks_.other_cluster && !foreign && may_dial && has_room && other_clusters_.insert(packet->cluster).second)
       hooks_.other_cluster(at);
+    if (foreign && may_dial && packet->cluster == self.cluster) of_other_user_ = at;
     return;
   }
   const auto is_source = [&](const auto& one) { return one.host == datagram.source; };
@@ -170,6 +171,16 @@ void Discovery::warn_if_alone() {
                   node.text() + options_.how_to_join);
 }
 
+void Discovery::warn_of_other_user(std::size_t live) {
+  if (!of_other_user_ || said_ < kFirst) return;
+  const auto node = std::exchange(of_other_user_, std::nullopt)->text();
+  if (live > 1 || std::exchange(has_warned_of_user_, true)) return;
+  hooks_.note(LogCode::warning("network.alone_beside_other_user"),
+              "this node is alone, and does not meet the node at " + node +
+                  ", which belongs to another user; to exchange events with that node, pass --join " +
+                  node + ", and --allow-user to both nodes (Python: join= and allow_users=)");
+}
+
 void Discovery::ended(const NodeId& node, const transport::Endpoint& endpoint, MonoTime now) {
   knocker_.knock(node, endpoint, now);
 }
@@ -186,6 +197,7 @@ void Discovery::tick(MonoTime now, std::size_t live) {
   const bool listens = deaf_until_ ? now >= *deaf_until_ : std::exchange(ready_, false);
   if (!beacons_.empty() && listens) listen(now, live);
   warn_if_alone();
+  warn_of_other_user(live);
   report_ignored(now);
 }
 

@@ -80,6 +80,7 @@ class Discovery final {
   void listen(MonoTime now, std::size_t live);
   void take(const transport::Beacon::Datagram& datagram, const transport::Beacon& beacon);
   void warn_if_alone();
+  void warn_of_other_user(std::size_t live);
   void ignore(const wire::BeaconPacket& packet, const transport::Endpoint& at);
   void report_ignored(MonoTime now);
 
@@ -95,7 +96,8 @@ class Discovery final {
   transport::Knocker knocker_;
   std::vector<transport::Beacon> beacons_;  // empty until one can be opened
   bool noted_ = false;                      // that it can't be opened
-  bool has_warned_of_lan_ = false;
+  bool has_warned_of_lan_ = false, has_warned_of_user_ = false;
+  std::optional<transport::Endpoint> of_other_user_;  // A node with this cluster name.
   std::optional<transport::Endpoint> on_lan_;  // A node of this cluster that loopback cannot reach.
   unsigned said_ = 0;
   MonoTime say_at_ = kNever;   // also: try to open it

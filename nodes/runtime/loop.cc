@@ -55,6 +55,8 @@ Result<void> Loop::open(std::unique_ptr<Storage> storage, Incarnation incarnatio
 }
 
 Result<void> Loop::start() {
+  now_ = now();  // Loading the store may have taken long.
+  members_.on_first_beacon(now_.mono);
   discovery_.start(now_.mono);
   network_.start(now_.mono);
   for (auto& thread : threads_) {

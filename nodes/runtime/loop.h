@@ -263,7 +263,7 @@ class Loop final : private transport::TransportEvents {
   std::uint64_t slow_iterations_ = 0;
   MonoTime linger_until_{};
   MonoTime look_at_handshakes_{};
-  MemberPublisher members_{parts_.board, parts_.plane, parts_.note};
+  MemberPublisher members_{parts_.board, parts_.plane, parts_.note, parts_.setup.beacon_port != 0};
   std::vector<Item> items_;
   std::vector<Bytes> gone_clients_;
   MonoTime probe_readers_at_{};

@@ -1,5 +1,5 @@
 // MemberPublisher: shows the Peer's members to the other threads, and reports their changes as
-// events and log messages.
+// events and log messages. It also tells the other threads when the node has learned the cluster.
 //
 // Owned by the Loop and called by its thread. Nothing blocks.
 #pragma once
@@ -13,24 +13,31 @@ namespace headrace::runtime {
 
 class MemberPublisher final {
  public:
-  // All arguments must outlive the publisher.
-  MemberPublisher(Board& board, EventPlane& plane, const Log& note)
-      : board_(board), plane_(plane), note_(note) {}
+  // All references must outlive the publisher. `discovers`: the node sends beacons.
+  MemberPublisher(Board& board, EventPlane& plane, const Log& note, bool discovers)
+      : board_(board), plane_(plane), note_(note), discovers_(discovers) {}
 
+  void on_first_beacon(MonoTime now);
   void on_changed() { changed_ = true; }
-  // The next publish() shows the members without delay, and then ends the waits of wait_ready().
-  void on_ready() { becomes_ready_ = true; }
+  void on_ready() { has_joined_ = true; }  // See Peer::ready().
   // Call this after each turn of the Peer, and at next_timer() at the latest.
   void publish(const Peer& peer, const Now& now);
   MonoTime next_timer(const Peer& peer) const;
 
  private:
+  MonoTime discovery_ends(const Peer& peer) const;
+  MonoTime listeners_known_at(const Peer& peer) const;
+
   Board& board_;
   EventPlane& plane_;
   const Log& note_;
+  const bool discovers_;
   MemberNews news_;
   bool changed_ = true;
-  bool becomes_ready_ = false;
+  bool has_joined_ = false, has_discovered_ = false;
+  bool is_ready_ = false, knows_listeners_ = false;  // As told to the Board and to the EventPlane.
+  MonoTime alone_at_ = kNever;  // When the node stops waiting for an answer to its first beacon.
+  MonoTime met_at_ = kNever;    // When the node first knew another member.
   MonoTime published_at_ = MonoTime::min();
 };
 

@@ -46,6 +46,7 @@ constexpr Millis kReturnWithin{300};   // of callbacks whose calls end with the 
 constexpr Millis kInboxesWithin{1'000};  // what is left in them is kept
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
 constexpr Millis kConfirmedWithin{1'000};  // after the last bytes have left
+constexpr const char* kHasStalled = "; the transfer has stalled";
 
 // Beside a daemon on its usual port, a node prefers the ports that the firewall rules of
 // docs/operations/network.md admit. Each node takes three. That page leaves 7430 to the user.
@@ -265,6 +266,7 @@ void Runtime::make_plane(Incarnation incarnation) {
   };
   EventPlaneConfig config{setup_.identity.id, incarnation, setup_.cluster,
                           setup_.internal.callbacks_on_loop};
+  config.knows_cluster = false;
   config.shared_memory = setup_.options.shared_memory;
   config.pool_bytes = setup_.options.shared_memory_size;
   config.sealed_pool = setup_.protection.security.credential != nullptr;
@@ -505,15 +507,38 @@ void Runtime::send_the_rest(MonoTime drained_by, MonoTime flushed_by) {
            (may_arrive() || loop_->wait_until(lanes_move, {})));
 
   const std::string why = mono_now() >= until() ? "; allow more time with close(drain) or --drain"
-                                                : "; the transfer has stalled";
-  if (const auto nodes = plane_->unconfirmed_nodes()) {
-    log()(LogCode::warning("node.events_abandoned"),
-          "closing although events for " + count_of(nodes, "node") + " are unconfirmed, so they may be lost" + why);
-  }
+                                                : kHasStalled;
+  warn_of_abandoned_events(plane_->unconfirmed_nodes(), why);
   if (loop_->wait_until([](Loop& loop) { return !loop.ends_told(); }, {})) {
     log()(LogCode::warning("node.results_abandoned"),
           "closing although the results of some jobs are unconfirmed, so those jobs may run again" + why);
   }
+}
+
+// Only the loop locks the plane, because a signal handler may have interrupted publish() on this thread.
+void Runtime::send_events(MonoTime since) {
+  if (!usable() || !has_started_ || board_.closed()) return;
+  const auto is_done = [this, begun = mono_now(), since](Loop& loop) {
+    const auto now = mono_now();
+    const bool moves = !plane_->all_arrived();
+    const auto nodes = plane_->unconfirmed_nodes();
+    const bool may_arrive = moves || now < begun + kConfirmedWithin + loop.time_to_connect();
+    if (nodes > 0 && may_arrive && now < since + kFlushWithin) return false;
+    warn_of_abandoned_events(nodes, may_arrive ? "; close the node before the process ends" : kHasStalled);
+    return true;
+  };
+  thread_local MonoTime gives_up_at;
+  gives_up_at = since + kFlushWithin + kLinger;
+  const auto usual = interrupt_check;
+  if (usual == nullptr) interrupt_check = [] { return mono_now() >= gives_up_at; };
+  loop_->wait_until(is_done, since + kFlushWithin);
+  interrupt_check = usual;
+}
+
+void Runtime::warn_of_abandoned_events(std::size_t nodes, const std::string& why) {
+  if (nodes == 0) return;
+  log()(LogCode::warning("node.events_abandoned"),
+        "closing although events for " + count_of(nodes, "node") + " are unconfirmed, so they may be lost" + why);
 }
 
 bool Runtime::is_sending_to(const NodeId& node) {

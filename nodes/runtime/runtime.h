@@ -56,6 +56,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<void> close_async(Millis drain, Then<void> done);
   // Closes it, and waits for all callbacks, however long they take: they may use what ends with it.
   void end();
+  // Waits until the published events have arrived, for as long as they advance, and warns if some
+  // have not. Nodes that pass the same `since` share one limit.
+  void send_events(MonoTime since);
   void stop();
   Result<void> run();
   OwnLoop& own_loop() { return own_loop_; }
@@ -127,6 +130,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<void> close_here(MonoTime drained_by);
   void wind_down(MonoTime drained_by);
   void send_the_rest(MonoTime drained_by, MonoTime flushed_by);
+  void warn_of_abandoned_events(std::size_t nodes, const std::string& why);
   void shut_down(MonoTime drained_by);
   bool end_callbacks(MonoTime until);
   std::vector<std::string> running();

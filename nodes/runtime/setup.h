@@ -51,8 +51,8 @@ Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
 // Names the deferred jobs that were requeued because they were unfinished when the node closed.
 std::vector<std::string> abandoned_jobs(const Node& node);
-// See EventSender::is_opening().
-bool is_opening(const Node& node, std::string_view topic);
+bool expects_listeners(const Node& node, std::string_view topic);  // See EventPlane.
+void send_events(const Node& node, MonoTime since);                // See Runtime.
 // Ends the drain of a close() that is in progress on another thread after `drain` at the latest.
 void shorten_drain(const Node& node, Millis drain);
 // Whether the node has a large message under way to another node, and the message advances.

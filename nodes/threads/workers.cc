@@ -14,10 +14,18 @@ namespace headrace::runtime {
 namespace {
 
 thread_local const Workers* employer = nullptr;
+thread_local bool exits_in_task = false;
+
+// exit() destroys the calling thread's objects before the static objects.
+struct ExitWatch {
+  ~ExitWatch() { exits_in_task = employer != nullptr; }
+};
+void watch_for_exit() { [[maybe_unused]] thread_local const ExitWatch watch; }
 
 }  // namespace
 
 bool Workers::on_worker() const { return employer == this; }
+bool Workers::is_exiting_in_task() { return exits_in_task; }
 
 Result<Workers::Reservation> Workers::reserve(std::size_t threads) {
   const transport::MutexLock lock(mutex_);
@@ -90,6 +98,7 @@ void Workers::run_here(const Task& task) const {
 }
 
 void Workers::run_as(const Task& task) const {
+  watch_for_exit();
   const auto* before = std::exchange(employer, this);  // A callback may run another node's tasks.
   task();
   employer = before;
@@ -110,6 +119,7 @@ void Workers::run_in_program(Task& task) {
 }
 
 void Workers::run() {
+  watch_for_exit();
   employer = this;
   transport::MutexLock lock(mutex_);
   const auto called = [this]() HEADRACE_REQUIRES(mutex_) {

@@ -54,6 +54,8 @@ class Workers final {
 
   // Whether the calling thread belongs to this pool.
   bool on_worker() const;
+  // Whether a task on the calling thread has called exit(), which now destroys the static objects.
+  static bool is_exiting_in_task();
   // Whether the program runs the tasks.
   bool by_program() const { return own_loop_ != nullptr && own_loop_->taken(); }
 

@@ -138,6 +138,15 @@ def node(tmp_path_factory):
         assert peer.stop() == 0, peer.report()
 
 
+def test_exit_in_a_callback_sends_the_last_event():
+    with headrace.Node() as node, Process([BIN / "typed_peer", node.endpoint]) as peer:
+        events = node.subscribe("t.last")
+        node.wait_listener("t.quit", 60)
+        node.publish("t.quit")
+        assert peer.wait() == 7, peer.report()
+        assert len(events.next(60).payload) == 3_000_000
+
+
 def test_both_languages_mean_the_same_values(node):
     assert sample.enqueue().result(60) == SAMPLE
     assert is_sample.enqueue(SAMPLE).result(60) is True

@@ -1,4 +1,5 @@
 // The C++ side of test_beside_cpp.py. Its argument is the endpoint of the node to join.
+#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <set>
@@ -96,6 +97,12 @@ void serve(hr::Node& node) {
     hr::Channel<Arrays>("t.back").publish(node, arrays, 60s).value();
   };
   hr::Channel<Arrays>("t.out").subscribe(node, send_back).value().keep();
+  const auto quit = [&node](const hr::Event&) {
+    node.wait_listener("t.last", 60s).value();
+    node.publish("t.last", {}, std::string(3'000'000, 'x')).value();
+    std::exit(7);  // NOLINT(concurrency-mt-unsafe): the test is about this call.
+  };
+  node.on("t.quit", quit).value().keep();
   kSample.consume(node, [](hr::NoArguments) { return Sample{}; }).value().keep();
   const auto is_sample = [](const One<Sample>& args) { return args.value == Sample{}; };
   kIsSample.consume(node, is_sample).value().keep();

@@ -19,11 +19,11 @@ Failed calls raise a subclass of `Error`. A call raises `Timeout` when its `time
 its description says otherwise.
 
 Parameters, results and settings can hold `None`, `bool`, 64-bit `int`, `float`, `str`, `bytes`,
-`bytearray`, `memoryview`, aware `datetime` and `Ext`, also nested in lists, tuples and dicts with
-`str` keys. See docs/guides/python.md.
+`bytearray`, `memoryview`, aware `datetime`, `Ext` and numpy's numbers, also nested in lists, tuples
+and dicts with `str` keys. See docs/guides/python.md.
 """
 
-from . import _forks  # noqa: F401 - registers its hook
+from ._exits import children as _children  # noqa: F401 - registers its hook
 from ._headrace import (
     Client,
     Closed,

@@ -198,7 +198,7 @@ class Node:
     def _check_credential(self) -> None: ...
     def _check_authority(self) -> None: ...
     def wait_ready(self, timeout: Seconds = 5.0) -> None:
-        """Waits until this node knows the members and registrations that its seeds know."""
+        """Waits until this node knows the cluster's members and their registrations."""
 
     @property
     def id(self) -> str:
@@ -595,6 +595,6 @@ class Node:
     def match_count(self, topic: str) -> int:
         """Returns the number of nodes that an event at `topic` may go to."""
 
-    def _is_opening(self, topic: str, /) -> bool: ...
+    def _expects_listeners(self, topic: str, /) -> bool: ...
     def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until a registration or subscription for `topic` is known, and tries to reach it."""
+        """Waits until a listener at `topic` accepts events, and then up to 1 s for the others."""

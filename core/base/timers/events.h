@@ -14,9 +14,9 @@ static_assert(kLaneStall < kPublishTimeout,
 inline constexpr Millis kLaneProgress{20};
 static_assert(10 * kLaneProgress < kLaneStall, "A slow receiver does not count as stalled.");
 
-// wait_listener() gives a listener's node this long to open its window. That takes a connection in
-// each direction, which is about 9 s over a round trip of 700 ms. aio/_events.py has the same value.
-inline constexpr Millis kWindowOpensWithin{15'000};
+// Once one listener accepts events, the others delay wait_listener() this long at most, and so does
+// a cluster that is still unknown. aio/_events.py has the same value.
+inline constexpr Millis kListenersAnswerWithin{1'000};
 
 // A sender drops what waits for a stalled lane after this further silence. A piece takes that long
 // on a link of half a megabit a second.

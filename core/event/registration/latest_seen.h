@@ -1,47 +1,70 @@
 // LatestSeen: what a registration that asked for the latest events has been offered, so that it gets
 // none twice, nor an older one after a newer.
 //
-// A publisher sends the latest events when it learns of the registration. Until then its events may
-// come all the same, because others here wanted them. Publishers learn within seconds, so after
-// kYoung this remembers nothing any more. Plain state, owned by EventIntake; at most
-// limits::kLatestSeen topics.
+// A publisher sends its retained events when it learns of the registration, and again after a loss.
+// Plain state, owned by EventIntake. It remembers the most recent of limits::kLatestSeen topics.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "headrace/ids.h"
 #include "headrace/limits/events.h"
-#include "headrace/time.h"
 
 namespace headrace {
 
 class LatestSeen final {
  public:
-  static constexpr Millis kYoung{60'000};  // from the first event on
-
-  void note(std::string_view topic, EventId id, MonoTime now) {
-    if (until_ == MonoTime{}) until_ = now + kYoung;
-    if (now >= until_) return seen_.clear();
-    const auto key = key_of(topic, id);
-    if (seen_.size() < limits::kLatestSeen || seen_.contains(key)) seen_[key] = id.low();
+  // Does nothing for the event that was last passed to on_refused().
+  void note(std::string_view topic, EventId id) {
+    if (std::exchange(refused_, {}) == id) return;
+    if (recent_.size() >= limits::kLatestSeen / 2) older_ = std::exchange(recent_, {});
+    recent_[key_of(topic, id)] = id.low();
   }
   // That event, or a newer one of its topic and publisher.
   bool has(std::string_view topic, EventId id) const {
-    const auto at = seen_.find(key_of(topic, id));
-    return at != seen_.end() && at->second >= id.low();
+    return newest(key_of(topic, id)) >= id.low();
   }
+
+  // The queue had no room for the event.
+  void on_refused(const NodeId& publisher, EventId id) {
+    refused_ = id;
+    miss(publisher, id);
+  }
+  // The event had to leave the queue.
+  void on_evicted(const NodeId& publisher, std::string_view topic, EventId id) {
+    const auto key = key_of(topic, id);
+    if (newest(key) > id.low()) return;
+    recent_[key] = id.low() - 1;  // An older event of the topic must not follow.
+    miss(publisher, id);
+  }
+  // For each publisher, the lowest `seq` of those events since the last call.
+  std::map<NodeId, std::uint64_t> take_missed() { return std::exchange(missed_, {}); }
 
  private:
   // An event's id tells the publisher and its life in one half, and counts in the other.
   static std::uint64_t key_of(std::string_view topic, EventId id) {
     return id.high() ^ std::hash<std::string_view>{}(topic);
   }
+  std::uint64_t newest(std::uint64_t key) const {
+    if (const auto at = recent_.find(key); at != recent_.end()) return at->second;
+    const auto at = older_.find(key);
+    return at != older_.end() ? at->second : 0;
+  }
+  void miss(const NodeId& publisher, EventId id) {
+    std::uint64_t& from = missed_.try_emplace(publisher, id.low()).first->second;
+    from = std::min(from, id.low());
+  }
 
-  std::unordered_map<std::uint64_t, std::uint64_t> seen_;  // by publisher and topic: the newest
-  MonoTime until_{};
+  // The newest event of each publisher and topic.
+  std::unordered_map<std::uint64_t, std::uint64_t> recent_, older_;
+  EventId refused_;
+  std::map<NodeId, std::uint64_t> missed_;
 };
 
 }  // namespace headrace

@@ -33,25 +33,28 @@ RegistrationQueue::RegistrationQueue(const LocalRegistration& registration)
 std::size_t RegistrationQueue::cost(const EventOrigin& origin,
                                     const wire::EventMessage& event) const {
   if (joins(origin)) return kJoinedBytes;
-  const auto kept = apart_ && needs_copy(origin, event) ? own_bytes(event) : origin.bytes;
+  const bool is_alone = apart_ || origin.catches_up;
+  const auto kept = is_alone && needs_copy(origin, event) ? own_bytes(event) : origin.bytes;
   return sizeof(wire::EventMessage) + sizeof(EventBatch) + kept;
 }
 
 bool RegistrationQueue::fits(const EventOrigin& origin, const wire::EventMessage& event) const {
-  if (waiting_.empty()) return true;
-  const bool place = !apart_ || waiting_.size() < most_;
-  return place && charge_ - taken_ + cost(origin, event) <= limits::kRegistrationQueueBytes;
+  if (origin.catches_up) return catch_up_bytes_ < limits::kRetainedBytes;
+  if (limited_size() == 0) return true;
+  const bool place = !apart_ || limited_size() < most_;
+  return place && limited_bytes() + cost(origin, event) <= limits::kRegistrationQueueBytes;
 }
 
 std::uint64_t RegistrationQueue::push(const EventOrigin& origin, const wire::EventMessage& event,
                                       std::size_t expect,
-                                      std::vector<std::vector<wire::EventMessage>>& spare) {
+                                      std::vector<std::vector<wire::EventMessage>>& spare,
+                                      const std::function<void(const EventBatch&)>& evicted) {
   if (join(origin, event)) return 0;
   const auto more = cost(origin, event);
   EventBatch batch;
   batch.origin = origin;
   batch.charge = more;
-  if (!apart_) {
+  if (!apart_ && !origin.catches_up) {
     if (!spare.empty()) {
       batch.events = std::move(spare.back());
       spare.pop_back();
@@ -68,16 +71,23 @@ std::uint64_t RegistrationQueue::push(const EventOrigin& origin, const wire::Eve
   }
   std::uint64_t dropped = 0;
   const auto fits = [&] {
-    return waiting_.size() < most_ &&
-           charge_ - taken_ + more <= limits::kRegistrationQueueBytes;
+    return origin.catches_up || limited_size() == 0 ||
+           (limited_size() < most_ && limited_bytes() + more <= limits::kRegistrationQueueBytes);
   };
-  waiting_.push(std::move(batch), fits, [&](const EventBatch& old) {
+  const auto drop = [&](const EventBatch& old) {
     charge_ -= old.charge;
-    events_ -= old.events.size() - old.next;
+    on_left(old);
     ++dropped;
-  });
+    if (evicted) evicted(old);
+  };
+  waiting_.push(std::move(batch), fits, drop,
+                [](const EventBatch& one) { return one.origin.catches_up; });
   charge_ += more;
   ++events_;
+  if (origin.catches_up) {
+    ++catch_ups_;
+    catch_up_bytes_ += more;
+  }
   return dropped;
 }
 

@@ -8,10 +8,12 @@
 // Owned by EventIntake. Plain state. Charged for a batch are the bytes that it keeps alive, so the
 // bound holds however small the events are that a registration picks out of large frames. Limit:
 // limits::kRegistrationQueueBytes for what waits, but for one event alone; the batch whose callbacks
-// run is apart from that, so that a large payload costs nobody behind it its place.
+// run is apart from that, so that a large payload costs nobody behind it its place. Retained events that
+// are sent for this registration alone have a limit of their own, which holds a publisher's whole set.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -35,6 +37,8 @@ struct EventOrigin {
   std::shared_ptr<const void> hold;  // keeps what the events look into
   std::size_t bytes = 0;             // that `hold` keeps
   std::shared_ptr<Asked> asked{};    // of a request, which is alone in its `hold`
+  bool catches_up = false;  // A retained event for one registration. It is a batch of its own.
+  MonoTime published_at = kNever;  // Known only for this node's own events.
 };
 
 struct EventBatch {
@@ -61,16 +65,18 @@ class RegistrationQueue final {
   bool fits(const EventOrigin& origin, const wire::EventMessage& event) const;
   // Events of that origin are no batch of their own: they cost next to nothing.
   bool joins(const EventOrigin& origin) const {
-    return !apart_ && !waiting_.empty() && waiting_.back().origin.hold == origin.hold;
+    return !apart_ && !waiting_.empty() && waiting_.back().origin.hold == origin.hold &&
+           !origin.catches_up && !waiting_.back().origin.catches_up;
   }
+  bool is_catching_up() const { return catch_ups_ > 0; }
   // So much room that going on with what is held back is worth it.
   bool roomy() const {
-    return charge_ - taken_ <= limits::kRegistrationQueueBytes / 2 && waiting_.size() <= most_ / 2;
+    return limited_bytes() <= limits::kRegistrationQueueBytes / 2 && limited_size() <= most_ / 2;
   }
   // Takes an event that joins those of its frame, if there is room. Nothing follows from that: they
   // have their turn already.
   bool join(const EventOrigin& origin, const wire::EventMessage& event) {
-    if (!joins(origin) || charge_ - taken_ + kJoinedBytes > limits::kRegistrationQueueBytes) {
+    if (!joins(origin) || limited_bytes() + kJoinedBytes > limits::kRegistrationQueueBytes) {
       return false;
     }
     EventBatch& batch = waiting_.back();
@@ -81,14 +87,15 @@ class RegistrationQueue final {
     return true;
   }
   // It must fit, unless older ones make room. `expect` events of that origin are likely; `spare`
-  // gives their memory. Returns how many events were dropped for it.
+  // gives their memory. Returns how many events were dropped for it, and shows each to `evicted`.
   std::uint64_t push(const EventOrigin& origin, const wire::EventMessage& event, std::size_t expect,
-                     std::vector<std::vector<wire::EventMessage>>& spare);
+                     std::vector<std::vector<wire::EventMessage>>& spare,
+                     const std::function<void(const EventBatch&)>& evicted = {});
   // Not when empty(). Give it to finish(), or to put_back() if it was not run to its end.
   EventBatch take() {
     auto batch = waiting_.pop();
     last_size_ = batch.events.size();
-    events_ -= batch.events.size() - batch.next;
+    on_left(batch);
     taken_ += batch.charge;
     return batch;
   }
@@ -99,7 +106,7 @@ class RegistrationQueue final {
   }
   void put_back(EventBatch batch) {
     taken_ -= batch.charge;
-    events_ += batch.events.size() - batch.next;
+    on_entered(batch);
     waiting_.put_back(std::move(batch));
   }
 
@@ -115,6 +122,21 @@ class RegistrationQueue final {
 
  private:
   std::size_t cost(const EventOrigin& origin, const wire::EventMessage& event) const;
+  // The bytes and the batches that wait, without those that catch up.
+  std::size_t limited_bytes() const { return charge_ - taken_ - catch_up_bytes_; }
+  std::size_t limited_size() const { return waiting_.size() - catch_ups_; }
+  void on_entered(const EventBatch& batch) {
+    events_ += batch.events.size() - batch.next;
+    if (!batch.origin.catches_up) return;
+    ++catch_ups_;
+    catch_up_bytes_ += batch.charge;
+  }
+  void on_left(const EventBatch& batch) {
+    events_ -= batch.events.size() - batch.next;
+    if (!batch.origin.catches_up) return;
+    --catch_ups_;
+    catch_up_bytes_ -= batch.charge;
+  }
 
   RegistrationId id_;
   Overflow overflow_;
@@ -123,9 +145,10 @@ class RegistrationQueue final {
   std::size_t most_;  // batches that may wait
   OverflowQueue<EventBatch> waiting_;
   std::size_t charge_ = 0;
-  std::size_t taken_ = 0;      // of that, by what runs
-  std::size_t last_size_ = 0;  // of the batch taken last
-  std::size_t events_ = 0;      // that wait
+  std::size_t taken_ = 0;                           // of that, by what runs
+  std::size_t last_size_ = 0;                       // of the batch taken last
+  std::size_t events_ = 0;                          // that wait
+  std::size_t catch_ups_ = 0, catch_up_bytes_ = 0;  // that wait
   DrainRate pace_;
 };
 

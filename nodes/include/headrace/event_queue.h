@@ -2,9 +2,9 @@
 //
 // The buffer holds up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
 // OnOptions::overflow decides which events a full buffer drops. Dropped events are counted. An
-// empty buffer accepts one event of any size. Publishers never wait for the buffer of a
-// Subscription that Node or Client has made. Only Python's asyncio subscriptions use backpressure,
-// with which a full buffer pauses the registration that fills it.
+// empty buffer accepts one event of any size. Only a node's subscriptions with OnOptions::latest
+// and Python's asyncio subscriptions use backpressure, with which a full buffer pauses the
+// registration that fills it. Publishers never wait for any other buffer.
 #pragma once
 
 #include <atomic>

@@ -185,7 +185,7 @@ class Node {
 
   // Calls close() with a `drain` of 0, then blocks until all callbacks have returned, because they
   // may use objects that are destroyed with the node. Destroying a node from one of its own
-  // callbacks aborts the program.
+  // callbacks aborts the program, unless exit() does it.
   ~Node();
   Node(Node&&) noexcept;
   Node& operator=(Node&&) noexcept;
@@ -231,7 +231,7 @@ class Node {
   const std::string& endpoint() const;
 
   // Blocks until this node knows every member that its seeds know, and the registrations of those
-  // members. Without seeds, there is nothing to wait for.
+  // members. A node that looks for others by beacon waits for 0.5 s if nobody answers.
   Result<void> wait_ready(Millis timeout = Millis{5000});
 
   // Calls `callback` for the events at `topic` and below it, or that match a wildcard pattern. The
@@ -320,6 +320,7 @@ class Node {
   // Publishes an event and blocks until the first callback answers it with Event::reply(). A
   // callback may send a request, but its own registration cannot answer while it waits.
   // - kNotFound, without waiting for `timeout`: no registration matches, or no callback replied.
+  //   A node that has just started first learns the cluster.
   // - kRequestFailed: no callback replied, and at least one threw an exception.
   // - kFull: 16,384 requests (limits::kOpenRequests) are open, or no destination has room.
   // - kTimeout: no reply arrived in time.
@@ -331,16 +332,18 @@ class Node {
                              std::stop_token stop = {}, const PublishOptions& options = {});
 
   // Like request(), but collects replies until every receiver has answered or `timeout` has passed.
-  // A timeout is not an error. A callback that threw yields a Reply with `error` set.
+  // A timeout is an error only if the request was not sent, because a node that has just started
+  // has found no receiver. A callback that threw yields a Reply with `error` set.
   Result<std::vector<Reply>> request_all(std::string_view topic, const ParamSet& params = {},
                                          BytesView payload = {}, Millis timeout = Millis{5000},
                                          const PublishOptions& options = {});
   // Returns the number of nodes that may receive an event on `topic`, this node included.
   std::size_t match_count(std::string_view topic) const;
 
-  // Blocks until match_count(topic) is above 0. Call it before the first publish(), because a new
-  // registration needs a moment to reach the other nodes. Within `timeout`, the call then waits for
-  // up to 15 s until a listener's node accepts events.
+  // Blocks until a listener at `topic` accepts events. Call it before the first publish(), because a
+  // new registration needs a moment to reach the other nodes. Within `timeout`, the call then waits
+  // for up to 1 s until this node knows the cluster and the other listeners accept events too.
+  // - kTimeout: no listener accepts events.
   Result<void> wait_listener(std::string_view topic, Millis timeout = Millis{5000}) const;
   std::vector<RegistrationInfo> registrations() const;  // This node's registrations, sorted by ID.
   // Returns the known members of the cluster: this node, the others, and recently departed nodes.

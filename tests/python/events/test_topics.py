@@ -7,6 +7,8 @@ import os
 import pytest
 
 import headrace
+from expectations import coded
+from waiting import wait_for
 
 
 def words(count: int, word: str = "w") -> str:
@@ -85,3 +87,14 @@ def test_a_str_that_is_not_unicode_is_no_topic(node: headrace.Node) -> None:
         node.publish(os.fsdecode(b"\xff"))
     with pytest.raises(headrace.Invalid, match="topic: expected str, found bytes"):
         node.publish(b"bytes")  # type: ignore[arg-type]
+
+
+@pytest.mark.parametrize("topic", ["sensor/#", "sensor/+/door", "/sensor"])
+def test_a_subscription_in_the_syntax_of_mqtt_or_ros_gets_advice(node, caplog, topic):
+    with node.subscribe(topic), node.subscribe("a/b"):
+        wait_for(lambda: coded(caplog, "event.foreign_syntax"))
+    node.close()
+    [warning] = coded(caplog, "event.foreign_syntax")
+    assert "sensor.>" in warning
+    with headrace.Node() as other, pytest.raises(headrace.Invalid, match="joins words with dots"):
+        other.subscribe("sensor/**")

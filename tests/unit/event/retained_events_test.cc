@@ -23,7 +23,7 @@ void put(RetainedEvents& retained, std::string_view topic, std::string_view payl
 
 std::vector<std::string> kept(const RetainedEvents& retained) {
   std::vector<std::string> payloads;
-  for (const auto& parcel : retained.events()) payloads.emplace_back(parcel->event.payload);
+  for (const auto& [number, parcel] : retained.events()) payloads.emplace_back(parcel->event.payload);
   return payloads;
 }
 
@@ -47,7 +47,7 @@ TEST_CASE("what was published longest ago makes room for others") {
     put(many, text, text);
   }
   CHECK(many.events().size() == limits::kRetainedTopics);
-  CHECK(many.events().front()->event.payload == "1");
+  CHECK(many.events().begin()->second->event.payload == "1");
 
   RetainedEvents large;
   const Bytes quarter(limits::kRetainedBytes / 4 - sizeof(EventParcel) - 1, 'x');  // with a topic of one letter
@@ -55,7 +55,7 @@ TEST_CASE("what was published longest ago makes room for others") {
   CHECK(large.events().size() == 4);
   put(large, "e", "x");
   CHECK(large.events().size() == 4);
-  CHECK(large.events().front()->event.topic == "b");
+  CHECK(large.events().begin()->second->event.topic == "b");
 }
 
 TEST_CASE("A limited credential beyond its share displaces only events of limited credentials") {
@@ -82,22 +82,38 @@ TEST_CASE("A limited credential beyond its share displaces only events of limite
   CHECK(large.events().size() == 3);
   put(large, "c", "x", "hall");
   CHECK(large.events().size() == 3);
-  CHECK(large.events().front()->event.topic == "price");
+  CHECK(large.events().begin()->second->event.topic == "price");
 }
 
-TEST_CASE("a young registration knows what it was offered, by topic and publisher") {
+TEST_CASE("only the topics under a pattern's first words are candidates for it") {
+  RetainedEvents retained;
+  for (const char* topic : {"a", "a.b", "a.b.c", "a-b", "ab", "b.a"}) put(retained, topic, topic);
+  const auto candidates = [&](std::string_view pattern) {
+    std::string topics;
+    for (const auto number : retained.candidates_for(pattern))
+      topics += std::string(retained.events().at(number)->event.topic) + ' ';
+    return topics;
+  };
+  CHECK(candidates("a") == "a a.b a.b.c ");
+  CHECK(candidates("a.b.>") == "a.b.c ");
+  CHECK(candidates("a.*.c") == "a.b a.b.c ");
+  CHECK(candidates("c").empty());
+  CHECK(retained.candidates_for("*").size() == 6);
+}
+
+TEST_CASE("a registration knows what it was offered, by topic and publisher") {
   const auto id = [](std::uint64_t publisher, std::uint64_t seq) {
     return EventId::from_halves(publisher, seq);
   };
-  constexpr MonoTime kStart{Millis{5'000}};
   LatestSeen seen;
   CHECK_FALSE(seen.has("a", id(1, 5)));
-  seen.note("a", id(1, 5), kStart);
+  seen.note("a", id(1, 5));
   CHECK(seen.has("a", id(1, 4)));
   CHECK(seen.has("a", id(1, 5)));
   CHECK_FALSE(seen.has("a", id(1, 6)));
   CHECK_FALSE(seen.has("a", id(2, 5)));
   CHECK_FALSE(seen.has("b", id(1, 5)));
-  seen.note("b", id(1, 7), kStart + LatestSeen::kYoung);
+  for (std::uint64_t n = 1; n <= limits::kLatestSeen; ++n) seen.note(std::to_string(n), id(3, n));
   CHECK_FALSE(seen.has("a", id(1, 5)));
+  CHECK(seen.has("60000", id(3, 60'000)));
 }

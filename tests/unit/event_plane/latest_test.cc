@@ -109,7 +109,7 @@ TEST_CASE("a node that was only believed gone is not served again") {
   Seen seen;
   REQUIRE(world[1].add_registration(latest(">"), into(seen)));
   world.settle();
-  world.advance(LatestSeen::kYoung);  // the registration itself remembers nothing then
+  world.advance(std::chrono::hours{1});
   REQUIRE(world[0].publish("b", {}, "2", kNone));
   world.settle();
   world[0].remove_member(world.stations[1]->id);

@@ -243,19 +243,42 @@ TEST_CASE("a request that nobody waits for any more is not run, but counted") {
   }
 }
 
-TEST_CASE("a request that waited for a process that stood still is as old as its clock says") {
+TEST_CASE("a request that was on its way for longer than its timeout does not start") {
   World world(2);
+  world.knows_clocks = GENERATE(true, false);
   Seen seen;
   REQUIRE(world[1].add_registration({"a"}, into(seen)));
   world.settle();
-  Told told;
-  ask(world, told);  // at `world.wall`
-  const auto stood = GENERATE(Millis{0}, Millis{900}, Millis{5'000});
-  world.wall += Millis{3'000};
-  if (stood > Millis{0}) world[1].held_up(stood, world.now());
+  Told first, second;
+  ask(world, first);
   world.settle();
-  // Without having stood still, it is the clocks that don't agree.
-  CHECK(seen.size() == (stood > Millis{1'000} ? 0 : 1));
+  ask(world, second);
+  const auto delay = GENERATE(Millis{0}, Millis{900}, Millis{3'000});
+  world.wall += delay;
+  world.advance(delay);
+  world.settle();
+  CHECK(seen.size() == (delay > Millis{1'000} ? 1 : 2));
+}
+
+TEST_CASE("a node that has just started holds its requests back until it knows their receivers") {
+  World world(3, false, 0, /*knows_cluster=*/false);
+  Told one, all, unanswered, timed_out;
+  ask(world, timed_out, false, "b");
+  world.live(Millis{1'010});
+  CHECK(timed_out.code() == Code::kTimeout);
+  ask(world, one);
+  ask(world, all, true);
+  ask(world, unanswered, false, "b");
+  REQUIRE(world[1].add_registration({"a"}, replies("near")));
+  world.live(Millis{50});
+  CHECK(one.payloads() == Seen{"near"});
+  REQUIRE(world[2].add_registration({"a"}, replies("far")));
+  world.live(Millis{50});
+  CHECK_FALSE(unanswered.answers);
+  world[0].on_cluster_known();
+  world.live(Millis{50});
+  CHECK(all.payloads() == Seen{"far", "near"});
+  CHECK(unanswered.code() == Code::kNotFound);
 }
 
 TEST_CASE("callers that ask for more than can be done are answered as long as anybody is") {

@@ -37,7 +37,8 @@ class World {
 
   // `lone`: as EventPlaneConfig says. The test takes such callbacks itself.
   // The first `sharing` nodes use shared memory.
-  explicit World(std::size_t nodes, bool lone = false, std::size_t sharing = 0) : lone_(lone), sharing_(sharing) {
+  explicit World(std::size_t nodes, bool lone = false, std::size_t sharing = 0, bool knows_cluster = true)
+      : lone_(lone), sharing_(sharing), knows_cluster_(knows_cluster) {
     for (std::size_t i = 0; i < nodes; ++i) start(i);
   }
 
@@ -98,6 +99,7 @@ class World {
 
   std::vector<std::unique_ptr<Station>> stations;
   WallTime wall{std::chrono::hours{1'000'000}};
+  bool knows_clocks = true;  // A receiver knows that its senders have the time `wall`.
   // May lose a data frame, or keep it.
   std::function<bool(std::size_t to, const Bytes& frame)> lose = [](auto, auto&) { return false; };
   std::vector<std::size_t> frozen;  // take nothing from the network
@@ -105,6 +107,7 @@ class World {
  private:
   const bool lone_;
   const std::size_t sharing_;
+  const bool knows_cluster_;
   std::atomic<MonoTime> now_{
       MonoTime{std::chrono::hours{1}}};  // publishers of some tests are threads
 
@@ -129,8 +132,9 @@ class World {
       station.advert = std::move(advert);
       station.advertised = false;
     };
-    station.plane = std::make_unique<EventPlane>(EventPlaneConfig{station.id, life, 99, lone_, i < sharing_},
-                                                 std::move(hooks));
+    EventPlaneConfig config{station.id, life, 99, lone_, i < sharing_};
+    config.knows_cluster = knows_cluster_;
+    station.plane = std::make_unique<EventPlane>(config, std::move(hooks));
   }
 
   std::size_t index(const NodeId& id) const { return static_cast<std::size_t>(id.low() - 1); }
@@ -174,7 +178,7 @@ class World {
     wire::FrameReader reader(*frame);
     if (reader.head().receiver_incarnation != stations[to]->life) return;
     while (const auto message = reader.next()) {
-      stations[to]->plane->receive({now(), wall}, from.id, from.life, *message, frame);
+      stations[to]->plane->receive({now(), knows_clocks ? wall : WallTime{}}, from.id, from.life, *message, frame);
     }
   }
 };

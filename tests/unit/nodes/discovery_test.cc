@@ -261,3 +261,16 @@ TEST_CASE("among many a node lets beacons gather, so that not each of them wakes
   CHECK(a.discovery.next() == kStart + Millis{1'000});
   CHECK(hears(kStart + Millis{1'000}, before + 1));
 }
+
+TEST_CASE("a node that is alone beside another user's node says so once") {
+  const ReservedPort reserved(SOCK_DGRAM);
+  One mine(1, reserved.port, 9, 1'000), theirs(2, reserved.port, 9, 1'001);
+  for (auto* one : {&mine, &theirs}) one->discovery.start(kStart);
+  for (int second = 0; second < 30; ++second) {
+    mine.tick(kStart + std::chrono::seconds(second));
+    theirs.tick(kStart + std::chrono::seconds(second), 2);
+  }
+  REQUIRE(mine.notes.size() == 1);
+  CHECK_THAT(mine.notes[0], Catch::Contains("--join tcp://127.0.0.1:7002"));
+  CHECK(theirs.notes.empty());
+}

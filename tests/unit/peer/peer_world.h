@@ -19,7 +19,6 @@ class QuietEvents final : public EventPort {
   void set_member(const NodeId&, Incarnation, BytesView) override {}
   void remove_member(const NodeId&) override {}
   void forget_member(const NodeId& node) override { forgotten.push_back(node); }
-  void held_up(Nanos, MonoTime) override {}
   void receive(const Now&, const NodeId&, Incarnation, BytesView,
                const std::shared_ptr<const void>&) override {
     ++received;

@@ -46,7 +46,6 @@ class Plane final : public EventPort {
   void forget_member(const NodeId& node) override { machine_.forget_member(node, time_.now()); }
   void receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame) override;
-  void held_up(Nanos duration, MonoTime now) override { machine_.intake().held_up(duration, now); }
 
   // The loop.
   void flush(Peer& peer, const Now& now, const Emit& emit);

@@ -29,7 +29,7 @@ from ._wakeups import TIME_SLICE, Wakeup
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-_WINDOW_OPENS_WITHIN = 15.0  # timers::kWindowOpensWithin
+_LISTENERS_ANSWER_WITHIN = 1.0  # timers::kListenersAnswerWithin
 _Handler = Callable[[Event], object]
 _Decorated = TypeVar("_Decorated", bound=_Handler)
 
@@ -185,10 +185,7 @@ class NodeEvents(_Events):
     evaluator = forwarded(_headrace.Node.evaluator)
 
     async def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until a registration or subscription for `topic` is known.
-
-        Within `timeout`, the call then waits for up to 15 s until a listener's node accepts events.
-        """
+        """Waits for the listeners at `topic`, like `headrace.Node.wait_listener()`."""
         deadline = Deadline(timeout)
         while True:
             try:
@@ -197,8 +194,8 @@ class NodeEvents(_Events):
             except Timeout:
                 if not await deadline.pause():
                     raise
-        opening = Deadline(min(deadline.left(), _WINDOW_OPENS_WITHIN))
-        while self._sync._is_opening(topic) and await opening.pause():
+        others = Deadline(min(deadline.left(), _LISTENERS_ANSWER_WITHIN))
+        while self._sync._expects_listeners(topic) and await others.pause():
             continue
 
     async def register(

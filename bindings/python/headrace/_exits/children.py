@@ -13,21 +13,21 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from multiprocessing.util import Finalize
 
-_finalizer: "Finalize[None] | None" = None
+_finalizers: "dict[str, Finalize[None]]" = {}
 
 
-def call_at_exit_of_child(function: "Callable[[], None]") -> None:
+def call_at_exit_of_child(name: str, function: "Callable[[], None]") -> None:
     """Has a process of `multiprocessing`, which skips `atexit`, call `function` once at its end."""
     from multiprocessing import current_process, util  # noqa: PLC0415 - the program has imported it
 
-    global _finalizer  # noqa: PLW0603 - a process needs only one
-    is_registered = _finalizer is not None and _finalizer.still_active()  # A fork drops it.
+    is_registered = name in _finalizers and _finalizers[name].still_active()  # A fork drops it.
     if is_registered or current_process().name == "MainProcess":
         return
-    if _finalizer is None:
+    if name not in _finalizers:
         # A child of the fork server drops the finalizers that the import of its modules has added.
-        util.register_after_fork(sys.modules[__name__], lambda _: call_at_exit_of_child(function))
-    _finalizer = util.Finalize(None, function, exitpriority=0)
+        module = sys.modules[__name__]
+        util.register_after_fork(module, lambda _: call_at_exit_of_child(name, function))
+    _finalizers[name] = util.Finalize(None, function, exitpriority=0)
 
 
 def _replace_dummy_main_thread() -> None:

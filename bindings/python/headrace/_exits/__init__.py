@@ -1,0 +1,1 @@
+"""The ways in which a program can end besides the return of its main thread."""

@@ -1,0 +1,79 @@
+// EventIntake: the retained events for one registration, and the losses that make a publisher send
+// those events again.
+#include <algorithm>
+
+#include "core/event/event_id.h"
+#include "core/event/event_intake.h"
+
+namespace headrace {
+
+// The publisher has decided that it is offered the event; whether it still stands there, and has had
+// nothing newer, shows here.
+EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin,
+                                              const wire::EventMessage& event, RegistrationId id,
+                                              MonoTime now) {
+  const auto standing = registrations_.offered(event.topic, 0);
+  if (!standing || !std::binary_search(standing->begin(), standing->end(), id)) {
+    return Placed::kTaken;
+  }
+  Taker& taker = takers_.at(id);
+  const auto event_id = headrace::event_id(origin.node, origin.life, event.seq);
+  if (taker.latest && taker.latest->has(event.topic, event_id)) return Placed::kTaken;
+  EventOrigin own = origin;
+  own.catches_up = true;
+  return place({event.depth, {&taker}, false}, own, event, 0, now);  // as if it stood there alone
+}
+
+// For a queue in which older events make room. Returns their number.
+std::uint64_t EventIntake::push_latest(Taker& taker, const EventOrigin& origin,
+                                       const wire::EventMessage& event) {
+  const auto evicted = taker.queue.push(origin, event, 1, spare_, [&](const EventBatch& old) {
+    if (!taker.latest || old.topic() == event.topic) return;
+    const EventOrigin& from = old.origin;
+    taker.latest->on_evicted(from.node, old.topic(),
+                             event_id(from.node, from.life, old.events.front().seq));
+  });
+  if (evicted > 0) collect_losses(taker);
+  return evicted;
+}
+
+// A registration asks for no more until it has handled what it was sent, which sets the pace.
+void EventIntake::collect_losses(Taker& taker) {
+  if (!taker.latest || taker.queue.is_catching_up()) return;
+  for (const auto& [publisher, from] : taker.latest->take_missed()) note_loss(publisher, from);
+}
+
+void EventIntake::note_loss(const NodeId& publisher, std::uint64_t from) {
+  std::uint64_t& lowest = losses_.try_emplace(publisher, from).first->second;
+  lowest = std::min(lowest, from);
+  touched_ = true;
+}
+
+void EventIntake::lose_payloads(const Source& source, std::size_t count) {
+  counts_.lost += count;
+  if (count > 0) note_loss(source.node, 0);
+}
+
+std::optional<std::uint64_t> EventIntake::take_own_losses(const NodeId& self) {
+  const auto own = losses_.extract(self);
+  return own ? std::optional(own.mapped()) : std::nullopt;
+}
+
+// Each state repeats the last report. The sender asks for states until it knows the fate of all its
+// bytes, so it also learns of the frames that were lost.
+void EventIntake::report_losses() {
+  for (Source* source : watched_) {
+    if (std::exchange(source->lost_bytes, source->window.lost()) < source->window.lost())
+      note_loss(source->node, 0);
+  }
+  for (const auto& [publisher, from] : std::exchange(losses_, {})) {
+    const auto at = sources_.find(publisher);
+    if (at == sources_.end()) continue;
+    Source& source = *at->second;
+    source.losses = {source.losses.number + 1, from};
+    source.window.report();
+    watch(source);
+  }
+}
+
+}  // namespace headrace
