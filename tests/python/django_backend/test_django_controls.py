@@ -71,8 +71,9 @@ def test_a_stopped_task_sends_one_final_signal_whether_it_is_killed_or_not(tmp_p
         stopped = site.run("""
             from shop.kills import *
 
+            # These tasks end when their kill is due, while the neighbour keeps the process alive.
             endings = "return", "raise", "hand_back"
-            results = [hold.enqueue("late", ending) for ending in endings]
+            results = [hold.enqueue("due", ending) for ending in endings]
             results += [hold.enqueue("never"), ahold.enqueue(), hold.enqueue("neighbour")]
             for result in results:
                 until(result, lambda _: "task_started Backend RUNNING" in sent(result))
@@ -85,10 +86,8 @@ def test_a_stopped_task_sends_one_final_signal_whether_it_is_killed_or_not(tmp_p
             lines = (tmp_path / id).read_text().splitlines()
             return [line.split()[-1] for line in lines if "task_finished" in line]
 
-        # Three tasks end when their kill is due, but the neighbour still keeps the process alive.
         for id in stopped[:4]:
             worker.wait_for_log(f"job {id} at django.shop.kills.hold was stopped")
-        (tmp_path / "late").touch()
         # A kill between a task's signal and its report to the owner would repeat the signal.
         site.run(f"""
             from shop.kills import hold
