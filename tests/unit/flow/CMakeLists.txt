@@ -35,7 +35,11 @@ function(flow_plant name)
     COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DOUT=${out} -DPLANT=${plant}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/plants/plant.cmake
     DEPENDS ${plant} ${CMAKE_CURRENT_SOURCE_DIR}/plants/plant.cmake ${originals})
+  # So CI notices each mistake that no longer fits the sources.
+  add_custom_target(flow_plant_${name}_sources DEPENDS ${planted})
+  add_dependencies(optimized_tests flow_plant_${name}_sources)
   add_executable(flow_plant_${name} ${planted})
+  add_dependencies(flow_plant_${name} flow_plant_${name}_sources)
   if(PLANT_SOURCES MATCHES "\\.h")
     target_sources(flow_plant_${name} PRIVATE plant_main.cc ${world})
     foreach(file window_receiver.cc window_refill.cc window_sender.cc)

@@ -5,4 +5,5 @@ mistake(core/flow/window_sender.cc [[
   session_ = {};
   limit_ = used_ = burned_ = passed_ = heard_burned_ = ask_ = 0;]])
 mistake(core/flow/window_sender.cc [[
-  if (state.passed > sent() || state.burned > burned_) return;]] "")
+  if (state.passed > sent() || state.burned > burned_) {]] [[
+  if (false) {]])
