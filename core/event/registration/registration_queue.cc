@@ -80,14 +80,10 @@ std::uint64_t RegistrationQueue::push(const EventOrigin& origin, const wire::Eve
     ++dropped;
     if (evicted) evicted(old);
   };
+  on_entered(batch);
   waiting_.push(std::move(batch), fits, drop,
                 [](const EventBatch& one) { return one.origin.catches_up; });
   charge_ += more;
-  ++events_;
-  if (origin.catches_up) {
-    ++catch_ups_;
-    catch_up_bytes_ += more;
-  }
   return dropped;
 }
 
