@@ -103,7 +103,7 @@ TEST_CASE("newer events come after the last one, and what came already does not 
   CHECK(before == Seen{"1", "2", "3"});
 }
 
-TEST_CASE("a node that was only believed gone is not served again") {
+TEST_CASE("a node that was only believed gone gets no retained event twice") {
   World world(2);
   retain(world, 0, "a", "1");
   Seen seen;

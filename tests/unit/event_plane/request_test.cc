@@ -260,6 +260,23 @@ TEST_CASE("a request that was on its way for longer than its timeout does not st
   CHECK(seen.size() == (delay > Millis{1'000} ? 1 : 2));
 }
 
+TEST_CASE("a request's wait for room at its own node counts against its timeout") {
+  World world(1);
+  const auto step = GENERATE(Millis{30}, Millis{60});
+  Wanted wanted{"a"};
+  wanted.queue = 2;
+  Seen seen;
+  REQUIRE(world[0].add_registration(wanted, [&](const Event& event) {
+    seen.emplace_back(event.payload);
+    world.advance(step);
+  }));
+  // The request waits one step for room, and one step in the queue.
+  for (const char* payload : {"1", "2"}) REQUIRE(world[0].try_publish("a", {}, payload));
+  world[0].request("a", {}, "?", Millis{100}, false, [](const Answers&) {});
+  world.settle();
+  CHECK(seen == (2 * step < Millis{100} ? Seen{"1", "2", "?"} : Seen{"1", "2"}));
+}
+
 TEST_CASE("a node that has just started holds its requests back until it knows their receivers") {
   World world(3, false, 0, /*knows_cluster=*/false);
   Told one, all, unanswered, timed_out;
