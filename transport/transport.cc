@@ -343,8 +343,8 @@ LinkId Transport::open_leaf_link(const RoutingId& leaf) { return impl_->leaves()
 Result<LinkId> Transport::open_link(const Endpoint& control, const std::optional<Endpoint>& data) {
   return impl_->dealers().open_link(control, data);
 }
-Result<void> Transport::set_data_endpoint(LinkId link, const Endpoint& data) {
-  return impl_->dealers().set_data_endpoint(link, data);
+Result<void> Transport::set_endpoint(LinkId link, Lane lane, const Endpoint& to) {
+  return impl_->dealers().set_endpoint(link, lane, to);
 }
 Endpoint Transport::dialled(const Endpoint& told) const { return impl_->dealers().dialled(told); }
 void Transport::close_link(LinkId link) {
@@ -397,6 +397,15 @@ std::vector<LinkId> Transport::sending_links() {
     for (const auto& [link, route] : impl_->leaves().routes()) {
       if (route == leaf) links.push_back(link);
     }
+  }
+  return links;
+}
+
+std::vector<LinkId> Transport::links_with_unsent_data() {
+  auto links = impl_->dealers().links_with_unconnected_data();
+  for (const SocketState& socket : impl_->own_sockets()) {
+    if (socket.is_empty) continue;
+    for (const LinkId link : impl_->dealers().links_with_data_to(socket.peer)) links.push_back(link);
   }
   return links;
 }

@@ -149,7 +149,7 @@ class Transport final {
   // A link to the leaf whose connections have this routing id.
   LinkId open_leaf_link(const RoutingId& leaf);
   // A changed address closes the lane's DEALER; the next send dials anew. kNotFound, kInvalid.
-  Result<void> set_data_endpoint(LinkId link, const Endpoint& data);
+  Result<void> set_endpoint(LinkId link, Lane lane, const Endpoint& to);
   // What is dialled for an endpoint: link-local ones that others tell name an interface of theirs.
   Endpoint dialled(const Endpoint& told) const;
   // What is queued is lost. A link that is not there is fine.
@@ -194,6 +194,8 @@ class Transport final {
   // The links whose data lane has a distant handshake, or a backlog that advances.
   // See scan_sockets() for the cost.
   std::vector<LinkId> sending_links();
+  // The links whose data lane has frames that its peer has not acknowledged. It costs as much.
+  std::vector<LinkId> links_with_unsent_data();
   // How long a new connection may take, by the longest round trip of this transport. It costs as much.
   Nanos time_to_connect();
   TransportStats stats() const;

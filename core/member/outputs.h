@@ -72,6 +72,12 @@ struct RoundTrip {
   std::optional<WallTime> clock{};  // the member's, when it answered
 };
 
+// A member that announces its addresses has not answered the newest ping itself.
+struct PingMissed {
+  NodeId member;
+  MonoTime sent_at{};
+};
+
 // A leaf keeps connections to a store from now on, whatever the store's state, or closes them.
 struct DialStore {
   NodeId id;
@@ -87,6 +93,6 @@ struct SendOverLink {
 
 using MemberOutput = std::variant<SendMember, MemberChanged, MemberRestarted, MemberMoved,
                                   AdvertChanged, IncarnationSeen, RoundTrip, Note, GenerationSeen,
-                                  DialStore, SendOverLink>;
+                                  DialStore, SendOverLink, PingMissed>;
 
 }  // namespace headrace

@@ -108,7 +108,7 @@ void Prober::begin(const MemberRecord& target, const std::optional<wire::Update>
       shared_.add_riders(ping.updates);
     }
     shared_.send(target, ping);
-    newest_ = {seq, target.id(), shared_.now};
+    newest_ = {seq, target.id(), shared_.now, !target.about().hosts.empty()};
   } else {
     ask_helpers(seq, probe);
     // Nobody to ask: our own word is all there is.
@@ -154,6 +154,10 @@ std::vector<Prober::Failed> Prober::tick() {
   }
   tick_relays();
   begin_waiting();
+  if (newest_.is_awaited && newest_.sent_at + shared_.profile.ack_timeout <= now) {
+    newest_.is_awaited = false;
+    shared_.outputs.emplace_back(PingMissed{newest_.target, newest_.sent_at});
+  }
   if (next_round_ <= now) {
     const MemberRecord* target = next_target();
     if (target != nullptr) begin(*target, {}, true);
@@ -212,6 +216,7 @@ void Prober::succeed(std::map<std::uint64_t, Probe>::iterator at) {
 
 void Prober::answered(NodeId from, std::uint64_t seq, std::optional<WallTime> clock) {
   if (seq == newest_.seq && from == newest_.target) {
+    newest_.is_awaited = false;
     shared_.outputs.emplace_back(RoundTrip{from, shared_.now - newest_.sent_at, clock});
   }
   const auto relayed = relays_.find(seq);
@@ -268,6 +273,7 @@ MonoTime Prober::next() const {
 }
 
 void Prober::shift(Nanos by) {
+  newest_.is_awaited = false;
   for (auto& [seq, probe] : probes_) {
     probe.fail_at += by;
     if (probe.indirect_at != kNever) probe.indirect_at += by;

@@ -89,6 +89,7 @@ class Prober final {
     std::uint64_t seq = 0;
     NodeId target;
     MonoTime sent_at{};
+    bool is_awaited = false;  // Set only for a member that announces its addresses.
   } newest_;
   std::map<NodeId, wire::Update> waiting_;  // checks beyond what runs at a time
   std::map<std::uint64_t, Relay> relays_;

@@ -51,9 +51,13 @@ void Peer::follow_membership() {
     } else if (const auto* higher = std::get_if<GenerationSeen>(&output)) {
       if (engine_) engine_->parts().generation.learn(turn_, higher->seen);
     } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
-      if (node_.membership.find(trip->member) == nullptr) continue;
+      const auto* member = node_.membership.find(trip->member);
+      if (member == nullptr) continue;
+      if (!member->about().hosts.empty()) turn_.act(PingEnded{trip->member, turn_.mono - trip->took, true});
       member_details_.on_round_trip(*trip);
       intake_.on_round_trip(trip->member, trip->took);
+    } else if (const auto* missed = std::get_if<PingMissed>(&output)) {
+      turn_.act(PingEnded{missed->member, missed->sent_at, false});
     } else if (auto* text = std::get_if<Note>(&output)) {
       turn_.note(std::move(*text));
     }
@@ -85,6 +89,7 @@ void Peer::follow(const MemberChanged& change) {
   if (id == node_.config.id) return;
   node_.members_changed = true;
   if (!node_.is_live(id)) node_.declared.set(id, {});
+  if (node_.config.is_leaf() && change.after == MemberState::kSuspect) turn_.act(PingEnded{id, turn_.mono, false});
   const Liveness liveness = liveness_of(change);
   // A leaf can come and be forgotten within one turn, if the table of leaves is full.
   if (liveness == Liveness::kUp && node_.membership.find(id) == nullptr) return;

@@ -89,6 +89,12 @@ struct Reach {
 struct Unreach {
   NodeId node;
 };
+// Whether a ping has reached a node that may have other addresses.
+struct PingEnded {
+  NodeId node;
+  MonoTime sent_at{};
+  bool is_answered = false;
+};
 
 // Run a handler; report with Peer::on_job_ended. The job stays until then.
 struct StartJob {
@@ -158,7 +164,8 @@ struct NodeRefused {
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
                             WaitRefused, SystemEvent, HandleRows, DurableEnded, Boxed<AnswerCall>,
                             Boxed<ClientSubscribe>, ClientUnsubscribe, Boxed<ClientPublish>, Boxed<ServeCall>,
-                            MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, NodeRefused, Note>;
+                            MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, NodeRefused, Note,
+                            PingEnded>;
 
 struct TurnOutput {
   std::vector<Commit> commits;

@@ -187,7 +187,9 @@ void Discovery::ended(const NodeId& node, const transport::Endpoint& endpoint, M
 
 void Discovery::tick(MonoTime now, std::size_t live) {
   if (knocker_.fd() >= 0) {
-    for (const auto& node : knocker_.tick(now)) hooks_.refused(node);
+    for (const auto& knock : knocker_.tick(now)) {
+      if (knock.answer == transport::Knocker::Answer::kRefused) hooks_.refused(knock.node);
+    }
   }
   if (!beacons_.empty() && look_at_ <= now) {
     look_at_ = now + kLookEvery;

@@ -1,14 +1,12 @@
 #include "nodes/runtime/links.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/node.h"
 #include "nodes/threads/clock.h"
-#include "transport/system/interfaces.h"
 
 namespace headrace::runtime {
 
@@ -24,6 +22,8 @@ constexpr Millis kUnanswered{400};      // a dial that is used after this time h
 constexpr Millis kLookAgain{5'000};     // A secure node may start at that address later.
 constexpr std::chrono::seconds kIdleKept{300};
 constexpr std::chrono::seconds kSweepEvery{5};
+constexpr Millis kLookAtMovesEvery{50};
+constexpr Millis kMoveStallsAfter{2'000};
 
 std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 
@@ -56,40 +56,44 @@ Result<void> Links::reach(const Reach& reach) {
   if (!told_data) return fail(told_data.error());
   const auto told_control = transport::Endpoint::parse(reach.control);
   if (!told_control) return fail(told_control.error());
-  const auto control = way_to(reach, *told_control);
-  const auto data = *told_data ? way_to(reach, **told_data) : std::nullopt;
-  if (!control || (*told_data && !data)) {
-    unreach(reach.node);
+  const auto found = links_.find(reach.node);
+  const bool restarted = found != links_.end() && found->second.reach.incarnation != reach.incarnation;
+  // A leaf has learned of the restart over this link, so its connections are new already.
+  if (restarted && !self_.leaf) unreach(reach.node);
+  const auto host = host_of(reach, *told_control);
+  if (!host) {
+    drop_link(reach.node);
     sought_[reach.node] = reach;
     return {};
   }
-  const auto found = links_.find(reach.node);
-  if (found != links_.end()) {
-    auto& link = found->second;
-    const bool restarted = link.reach.incarnation != reach.incarnation;
-    // A leaf has learned of the restart over this link, so its connections are new already.
-    if (link.control == *control && (!restarted || self_.leaf)) {
-      if (restarted) {
-        drop_all(link);
-        for (auto& lane : link.lanes) lane.frames.set_head(head(reach.node, reach.incarnation));
-      }
-      link.reach = reach;
-      return data ? transport_.set_data_endpoint(link.id, *data) : Result<void>{};
+  sought_.erase(reach.node);
+  const transport::Endpoint control{*host, told_control->port};
+  if (const auto kept = links_.find(reach.node); kept != links_.end() && kept->second.control == control) {
+    Link& link = kept->second;
+    if (restarted) {
+      drop_all(link);
+      for (auto& lane : link.lanes) lane.frames.set_head(head(reach.node, reach.incarnation));
     }
-    unreach(reach.node);
+    link.reach = reach;
+    link.is_checked = false;
+    return moving_.contains(reach.node) ? Result<void>{} : point_data_lane(link);
   }
-  if (const auto entry = parked_.extract(reach.node)) {
-    const Parked& link = entry.mapped();
-    if (link.control == *control && link.incarnation == reach.incarnation) {
-      add_link(link.id, reach, *control);
-      return data ? transport_.set_data_endpoint(link.id, *data) : Result<void>{};
-    }
-    transport_.close_link(link.id);
-  }
-  const auto id = transport_.open_link(*control, data);
+  drop_link(reach.node);
+  const auto parked = parked_.extract(reach.node);
+  const bool resumes = parked && parked.mapped().control == control && parked.mapped().incarnation == reach.incarnation;
+  if (parked && !resumes) transport_.close_link(parked.mapped().id);
+  const auto id = resumes ? Result<transport::LinkId>(parked.mapped().id) : transport_.open_link(control);
   if (!id) return fail(id.error());
-  add_link(*id, reach, *control);
-  return {};
+  add_link(*id, reach, control);
+  auto pointed = point_data_lane(links_.at(reach.node));
+  if (!pointed) drop_link(reach.node);
+  return pointed;
+}
+
+Result<void> Links::point_data_lane(const Link& link) {
+  const auto told = parse_optional(link.reach.data);
+  if (!told || !*told) return {};
+  return transport_.set_endpoint(link.id, wire::Lane::kData, {link.control.host, (*told)->port});
 }
 
 Result<void> Links::reach_leaf(const Reach& reach) {
@@ -112,17 +116,21 @@ void Links::add_link(transport::LinkId id, const Reach& reach, const transport::
 
 void Links::on_answered(transport::LinkId link) {
   for (const auto& [endpoint, dial] : dials_) {
-    if (dial.id == link && answered_.size() < limits::kSeeds) answered_.insert(dial.host);
+    if (dial.id == link) addresses_.on_seed_answered(dial.host);
   }
 }
 
 void Links::unreach(const NodeId& node) {
   sought_.erase(node);
+  // Without a link, the node has lost it earlier, and is now forgotten.
+  links_.contains(node) ? addresses_.reset(node) : addresses_.forget(node);
+  drop_link(node);
+}
+
+void Links::drop_link(const NodeId& node) {
   const auto found = links_.find(node);
-  if (found == links_.end()) {
-    heard_.erase(node);  // The node has lost its link earlier, and is now forgotten.
-    return;
-  }
+  if (found == links_.end()) return;
+  moving_.erase(node);
   drop_all(found->second);
   if (const Link& link = found->second; transport_.is_connecting(link.id)) {
     parked_[node] = {link.id, link.reach.incarnation, link.control, mono_now()};
@@ -133,45 +141,58 @@ void Links::unreach(const NodeId& node) {
   links_.erase(found);
 }
 
-std::string Links::host_of(const Reach& reach, const std::string& told) const {
-  if (reach.loopback != 0 && reach.loopback == self_.loopback) return "127.0.0.1";
-  // Behind NAT, the leaf's own network may have the same numbers as a network of the store.
-  for (const auto& host : reach.hosts) {
-    if (answered_.contains(host)) return host;
+// Returns a numeric address, or nothing while a name is looked up.
+std::optional<std::string> Links::host_of(const Reach& reach, const transport::Endpoint& told) {
+  if (reach.loopback != 0 && reach.loopback == self_.loopback) {
+    addresses_.reset(reach.node);
+    return "127.0.0.1";
   }
-  const auto heard = heard_.find(reach.node);
-  if (reach.hosts.empty() && heard == heard_.end()) return told;
-  std::vector<std::string> hosts{told};
-  std::copy_if(reach.hosts.begin(), reach.hosts.end(), std::back_inserter(hosts),
-               [](const auto& host) { return !transport::Endpoint{host}.is_link_local(); });
-  if (auto near = transport::nearest(hosts)) return *near;
-  return heard != heard_.end() ? heard->second : told;
-}
-
-// What to dial; nothing while the address of a name is looked up.
-std::optional<transport::Endpoint> Links::way_to(const Reach& reach, transport::Endpoint told) {
-  told.host = host_of(reach, told.host);
-  if (told.is_numeric()) return told;
-  const auto hosts = names_.addresses(told.host);
+  auto host = addresses_.choose(reach.node, told, reach.hosts);
+  if (transport::Endpoint{host}.is_numeric()) return host;
+  const auto hosts = names_.addresses(host);
   if (!hosts || hosts->empty()) return std::nullopt;
-  told.host = hosts->front();
-  return told;
+  return hosts->front();
 }
 
-void Links::heard(const NodeId& node, const std::string& host) {
-  const auto reached = links_.find(node);
-  const auto known = heard_.find(node);
-  if (known != heard_.end()) {
-    // One that is heard over several networks is not dialled anew each time.
-    const auto* hosts = reached != links_.end() ? &reached->second.reach.hosts : nullptr;
-    const bool holds = hosts != nullptr && !hosts->empty()
-                           ? std::find(hosts->begin(), hosts->end(), known->second) != hosts->end()
-                           : transport::nearest({known->second}).has_value();
-    if (known->second == host || holds) return;
+// A large cluster has many links that are never used.
+void Links::check_address(Link& link) {
+  if (!std::exchange(link.is_checked, true)) addresses_.check(link.reach.node, mono_now());
+}
+
+std::vector<NodeId> Links::follow_addresses(MonoTime now) {
+  for (const auto& [node, host, has_failed] : addresses_.tick(now)) {
+    const auto found = links_.find(node);
+    if (found == links_.end()) {
+      look_again();  // The node may wait for the address of its name.
+      continue;
+    }
+    Link& link = found->second;
+    link.control.host = host;
+    static_cast<void>(transport_.set_endpoint(link.id, wire::Lane::kControl, link.control));
+    link.lanes[index(wire::Lane::kData)].full = true;
+    moving_[node] = has_failed ? now : now + kMoveStallsAfter;
+    look_at_moves_ = has_failed ? now : now + kLookAtMovesEvery;  // libzmq may still hold a frame.
   }
-  if (heard_.size() >= limits::kMembers) heard_.clear();  // it will be heard again
-  heard_[node] = host;
-  if (reached != links_.end()) static_cast<void>(reach(Reach(reached->second.reach)));
+  std::vector<NodeId> roomy;
+  if (moving_.empty() || now < look_at_moves_) return roomy;
+  look_at_moves_ = now + kLookAtMovesEvery;
+  const auto unsent = nodes_of(transport_.links_with_unsent_data()), sending = sending_to();
+  for (const auto& [node, until] : std::map(moving_)) {
+    if (now < until && std::ranges::count(unsent, node) > 0) {
+      if (std::ranges::count(sending, node) > 0) moving_[node] = now + kMoveStallsAfter;
+      continue;
+    }
+    moving_.erase(node);
+    const Link& link = links_.at(node);
+    static_cast<void>(point_data_lane(link));
+    if (on_room(link.id, wire::Lane::kData)) roomy.push_back(node);
+  }
+  return roomy;
+}
+
+MonoTime Links::next_timer() const {
+  const bool has_nothing = links_.empty() && dials_.empty() && sought_.empty() && parked_.empty();
+  return std::min({has_nothing ? kNever : sweep_at_, addresses_.next(), moving_.empty() ? kNever : look_at_moves_});
 }
 
 std::optional<transport::Endpoint> Links::endpoint_of(const NodeId& node) const {
@@ -194,6 +215,7 @@ void Links::append(const NodeId& to, wire::Lane lane, BytesView message) {
   }
   if (!fits(message)) return;
   auto& link = found->second;
+  check_address(link);
   auto& way = link.lanes[index(lane)];
   const auto before = way.frames.bytes();
   way.frames.append(message);
@@ -207,8 +229,8 @@ void Links::append_endpoint(const std::string& endpoint, BytesView message, Mono
                             const NodeId& to) {
   if (!fits(message)) return;
   const auto where = transport::Endpoint::parse(endpoint);
-  if (!where || where->is_numeric()) return append_dial(endpoint, where, message, now, to);
-  const auto hosts = names_.addresses(where->host);
+  if (!where) return append_dial(endpoint, where, message, now, to);
+  const auto hosts = where->is_numeric() ? std::optional(addresses_.all_hosts(to, *where)) : names_.addresses(where->host);
   if (!hosts) {
     if (nameless_.size() < limits::kSeeds) nameless_[endpoint] = message;
     return;
@@ -269,6 +291,7 @@ bool Links::emit(const NodeId& to, Bytes& frame) {
     ++dropped_frames_;
     return true;
   }
+  check_address(found->second);
   auto& way = found->second.lanes[index(wire::Lane::kData)];
   if (way.full) return false;
   switch (transport_.send(found->second.id, wire::Lane::kData, frame)) {
@@ -343,7 +366,7 @@ std::vector<NodeId> Links::nodes_of(const std::vector<transport::LinkId>& links)
 
 std::optional<NodeId> Links::on_room(transport::LinkId link, wire::Lane lane) {
   const auto node = nodes_.find(link);
-  if (node == nodes_.end()) return std::nullopt;
+  if (node == nodes_.end() || (lane == wire::Lane::kData && moving_.contains(node->second))) return std::nullopt;
   auto& found = links_.at(node->second);
   auto& way = found.lanes[index(lane)];
   way.full = false;

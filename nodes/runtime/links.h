@@ -25,6 +25,7 @@
 #include "core/base/metric_list.h"
 #include "core/turn/actions.h"
 #include "core/wire/frame.h"
+#include "transport/dialling/address_book.h"
 #include "transport/dialling/resolver.h"
 #include "transport/transport.h"
 
@@ -44,17 +45,18 @@ class Links final {
   Links(const Links&) = delete;
   Links& operator=(const Links&) = delete;
 
-  // Of the node's addresses the nearest is dialled: loopback if it is on this machine, else one in a
-  // network of this machine, else where it was heard, else what it tells first. A leaf prefers an
-  // address at which a seed has answered. kInvalid if an endpoint can't be dialled; the node is then
-  // not reached.
+  // A node on this machine is dialled on loopback, and addresses() chooses for the others. kInvalid
+  // if an endpoint can't be dialled; the node is then not reached.
   Result<void> reach(const Reach& reach);
   // A link that is still connecting goes on for a while, and reach() takes it up again. Otherwise
   // a failure detector that is faster than the handshake would end every attempt.
   void unreach(const NodeId& node);
 
-  // It says by beacon that it listens at `host` too.
-  void heard(const NodeId& node, const std::string& host);
+  transport::AddressBook& addresses() { return addresses_; }
+  // Moves links to the addresses that addresses() has chosen. A data lane counts as full until its
+  // old connection has delivered what it can, so that no frame overtakes another. Returns the nodes
+  // whose data lanes have room again.
+  std::vector<NodeId> follow_addresses(MonoTime now);
 
   // At a leaf: a node has answered over this link.
   void on_answered(transport::LinkId link);
@@ -81,10 +83,8 @@ class Links final {
 
   // Closes what has not been used for a while.
   void sweep(MonoTime now);
-  MonoTime next_sweep() const {
-    return links_.empty() && dials_.empty() && sought_.empty() && parked_.empty() ? kNever
-                                                                                  : sweep_at_;
-  }
+  // For sweep() and follow_addresses().
+  MonoTime next_timer() const;
   // Nothing waits for a lane.
   bool idle() const;
   std::vector<NodeId> sending_to() const { return nodes_of(transport_.sending_links()); }
@@ -102,6 +102,7 @@ class Links final {
     Reach reach;
     transport::Endpoint control;  // as dialled
     std::array<Lane, 2> lanes;
+    bool is_checked = false;  // The address has been checked since the last Reach.
     std::size_t bytes() const { return lanes[0].frames.bytes() + lanes[1].frames.bytes(); }
   };
   // To an address, when nobody knows who lives there.
@@ -125,8 +126,10 @@ class Links final {
   Result<void> reach_leaf(const Reach& reach);
   void add_link(transport::LinkId id, const Reach& reach, const transport::Endpoint& control);
   bool fits(BytesView message);
-  std::string host_of(const Reach& reach, const std::string& told) const;
-  std::optional<transport::Endpoint> way_to(const Reach& reach, transport::Endpoint told);
+  void drop_link(const NodeId& node);
+  std::optional<std::string> host_of(const Reach& reach, const transport::Endpoint& told);
+  Result<void> point_data_lane(const Link& link);
+  void check_address(Link& link);
   std::vector<NodeId> nodes_of(const std::vector<transport::LinkId>& links) const;
   void look_again();
   void append_dial(const std::string& key, const Result<transport::Endpoint>& where,
@@ -142,8 +145,9 @@ class Links final {
   std::unordered_map<NodeId, Link> links_;
   std::unordered_map<transport::LinkId, NodeId> nodes_;
   std::unordered_map<NodeId, Parked> parked_;
-  std::unordered_map<NodeId, std::string> heard_;             // hosts
-  std::set<std::string> answered_;                            // hosts of seeds, at a leaf
+  transport::AddressBook addresses_;
+  std::map<NodeId, MonoTime> moving_;  // The data lanes that still use an old address, and until when.
+  MonoTime look_at_moves_{};
   std::map<std::string, Dial> dials_;                         // by endpoint
   std::map<Bytes, wire::FrameBuilder, std::less<>> clients_;  // of this turn
   std::vector<std::pair<NodeId, wire::Lane>> dirty_;

@@ -138,7 +138,8 @@ void Loop::wait_for_input() {
   due_ = asleep ? std::max(next_deadline(), slept_at_) : slept_at_;
   jobs_.pauses().on_loop(slept_at_, due_);
   awake_ = false;
-  parts_.transport.watch(discovery_.fds());
+  const auto [knocks, beacon, second_beacon] = discovery_.fds();
+  parts_.transport.watch(std::array{knocks, beacon, second_beacon, links_ ? links_->addresses().fd() : -1});
   const auto turn =
       parts_.transport.poll(due_ == kNever ? std::chrono::hours(1) : due_ - slept_at_, *this);
   woke_up();
@@ -182,7 +183,7 @@ void Loop::send_events() {
 
 MonoTime Loop::next_deadline() const {
   auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), network_.next_timer()});
-  if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
+  if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_timer()});
   if (peer_) next = std::min(next, members_.next_timer(*peer_));
   if (hosting_) next = std::min(next, hosting_->next_timer());
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
@@ -325,9 +326,14 @@ void Loop::tick() {
   }
   if (peer_ && now_.mono >= peer_->next_timer(now_)) peer_->tick(now_);
   if (now_.mono >= parts_.plane.next_timer()) parts_.plane.tick(now_.mono);
+  if (links_ && !is_fenced()) {
+    for (const NodeId& node : links_->follow_addresses(now_.mono)) parts_.plane.on_room(node);
+  }
   if (links_) links_->sweep(now_.mono);
   discovery_.tick(now_.mono, peer_ ? peer_->live_members() : 1);
-  if (network_.tick(now_.mono) && peer_) peer_->on_moved(now_, network_.place());
+  if (!network_.tick(now_.mono) || !peer_) return;
+  peer_->on_moved(now_, network_.place());
+  links_->addresses().on_interfaces_changed(now_.mono);
 }
 
 void Loop::metrics(MetricList& out) const {

@@ -188,6 +188,7 @@ class Loop final : private transport::TransportEvents {
   void act(SendClient& action);
   void act(Reach& action);
   void act(Unreach& action);
+  void act(PingEnded& ping) { links_->addresses().on_ping(ping.node, ping.sent_at, ping.is_answered, now_.mono); }
   void act(AnswerCall& action);
   void act(ServeCall& action);
   void act(MembersChanged&) { members_.on_changed(); }

@@ -99,7 +99,7 @@ DiscoveryOptions discovery_options(const LoopParts& parts) {
 
 DiscoveryHooks Loop::discovery_hooks() {
   return {[this](const NodeId& node, const transport::Endpoint& at) {
-            if (links_ && node != parts_.setup.identity.id) links_->heard(node, at.host);
+            if (links_ && node != parts_.setup.identity.id) links_->addresses().on_beacon(node, at.host, now_.mono);
             if (peer_) peer_->on_heard_of(now_, node, at.text());
           },
           [this](const NodeId& node) {

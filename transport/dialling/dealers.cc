@@ -13,7 +13,7 @@ namespace headrace::transport {
 namespace {
 
 constexpr int kMadeFree = 8;  // The most DEALERs closed at a time to free descriptors.
-// A DEALER that is closed to make room may still hold messages for a live peer.
+// A DEALER that is closed to make room, or for another address, may still hold messages for a live peer.
 constexpr Millis kEvictLinger{250};
 constexpr std::size_t kLooksAtOnce = 8;
 
@@ -41,14 +41,12 @@ Result<LinkId> Dealers::open_link(const Endpoint& control, const std::optional<E
   return id;
 }
 
-Result<void> Dealers::set_data_endpoint(LinkId id, const Endpoint& data) {
+Result<void> Dealers::set_endpoint(LinkId id, Lane lane, const Endpoint& to) {
   const auto found = links_.find(id);
   if (found == links_.end()) return fail(Code::kNotFound, "no such link");
-  if (auto good = check_dialable(data); !good) return good;
-  auto& endpoint = found->second.endpoints[index(Lane::kData)];
-  if (endpoint == data) return {};
-  endpoint = data;
-  drop_dealer(found->second.dealers[index(Lane::kData)], Lane::kData, Millis{0});
+  if (auto good = check_dialable(to); !good) return good;
+  if (std::exchange(found->second.endpoints[index(lane)], to) != to)
+    drop_dealer(found->second.dealers[index(lane)], lane, kEvictLinger);
   return {};
 }
 
@@ -127,6 +125,15 @@ std::vector<LinkId> Dealers::links_with_data_to(const Endpoint& peer) const {
   for (const auto& [id, link] : links_) {
     const auto& dealer = link.dealers[index(Lane::kData)];
     if (dealer && dealer->connected_to == peer) found.push_back(id);
+  }
+  return found;
+}
+
+std::vector<LinkId> Dealers::links_with_unconnected_data() const {
+  std::vector<LinkId> found;
+  for (const auto& [id, link] : links_) {
+    const auto& dealer = link.dealers[index(Lane::kData)];
+    if (dealer && dealer->watch.holds_first()) found.push_back(id);
   }
   return found;
 }

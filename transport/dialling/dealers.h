@@ -48,7 +48,7 @@ class Dealers final {
 
   // Transport describes these methods.
   Result<LinkId> open_link(const Endpoint& control, const std::optional<Endpoint>& data);
-  Result<void> set_data_endpoint(LinkId id, const Endpoint& data);
+  Result<void> set_endpoint(LinkId id, Lane lane, const Endpoint& to);
   Endpoint dialled(const Endpoint& told) const { return zones_.here(told); }
   void close_link(LinkId id);
   bool is_connecting(LinkId id);
@@ -64,6 +64,7 @@ class Dealers final {
   std::vector<Bytes> take_spare() { return spare_->take(); }
   void close(Millis flush);
   std::vector<LinkId> links_with_data_to(const Endpoint& peer) const;
+  std::vector<LinkId> links_with_unconnected_data() const;  // Their first frames wait in libzmq.
 
   // Closes the DEALERs to keys that the KeyTable has revoked.
   void close_revoked();

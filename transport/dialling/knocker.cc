@@ -22,7 +22,7 @@ Knocker::~Knocker() {
 void Knocker::knock(const NodeId& node, const Endpoint& at, MonoTime now) {
   if (knocks_.size() >= kWaiting) return;
   const bool asked = std::any_of(knocks_.begin(), knocks_.end(),
-                                 [&](const Knock& knock) { return knock.node == node; });
+                                 [&](const Knock& knock) { return knock.node == node && knock.at == at; });
   if (asked || !address_of(at)) return;
   const std::chrono::duration<double> passed = now - std::exchange(filled_, now);
   tokens_ = std::min(kBurst, tokens_ + passed.count() * kASecond);
@@ -37,22 +37,24 @@ void Knocker::knock(const NodeId& node, const Endpoint& at, MonoTime now) {
   knocks_.push_back(std::move(knock));
 }
 
-std::vector<NodeId> Knocker::tick(MonoTime now) {
+std::vector<Knocker::Outcome> Knocker::tick(MonoTime now) {
   std::array<epoll_event, kAtATime> ready{};
   if (epoll_ >= 0) static_cast<void>(::epoll_wait(epoll_, ready.data(), ready.size(), 0));
-  std::vector<NodeId> refused;
+  std::vector<Outcome> ended;
   std::erase_if(knocks_, [&](Knock& knock) {
     if (knock.fd < 0 && (knock.due > now || open_ >= kAtATime)) return false;
     auto answer = knock.fd < 0 ? begin(knock, now) : look(knock);
     if (answer == Answer::kPending && knock.due > now) return false;
     hang_up(knock);
-    if (answer == Answer::kRefused) refused.push_back(knock.node);
-    if (answer != Answer::kDropped || knock.tries >= kTries) return true;
+    if (answer != Answer::kDropped || knock.tries >= kTries) {
+      ended.push_back({knock.node, knock.at.host, answer});
+      return true;
+    }
     knock.due = now + kPause;
     return false;
   });
   if (knocks_.empty() && epoll_ >= 0) ::close(std::exchange(epoll_, -1));
-  return refused;
+  return ended;
 }
 
 Knocker::Answer Knocker::begin(Knock& knock, MonoTime now) {

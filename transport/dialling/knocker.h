@@ -1,11 +1,10 @@
-// Knocker: finds out whether a node that has closed its connection is gone. It connects to the
-// node's address and hangs up at once.
+// Knocker: finds out whether a node listens at an address. It connects, waits for the first byte of
+// the greeting, and hangs up.
 //
 // libzmq redials for ever and tells no reason, so a killed process looks like a busy one. The kernel
-// knows better: nobody listens there any more. Only that is reported. A listener that is slow, whose
-// backlog is full, or that no packet reaches says nothing here, whatever may be wrong with it; one
-// that greets is alive. A connection that is taken and dropped without a greeting belongs to a process
-// that is just ending: it is tried again.
+// knows better: nobody listens there any more. A listener that is slow, whose backlog is full, or
+// that no packet reaches gives no answer, whatever may be wrong with it. A connection that is taken
+// and dropped without a greeting belongs to a process that is just ending: it is tried again.
 //
 // Owned and called by one thread; nothing blocks. Limits: kAtATime connections, kWaiting addresses,
 // and kBurst at once, then kASecond: in a large cluster connections end all the time, for want of use.
@@ -14,6 +13,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <string>
 #include <vector>
 
 #include "headrace/ids.h"
@@ -32,6 +32,13 @@ class Knocker final {
   static constexpr unsigned kTries = 4;
   static constexpr Millis kPause{100};
 
+  enum class Answer : unsigned char { kPending, kRefused, kGreeted, kDropped, kUnknown };
+  struct Outcome {
+    NodeId node;
+    std::string host;
+    Answer answer = Answer::kUnknown;  // kPending: nothing has come within kPatience.
+  };
+
   Knocker() = default;
   ~Knocker();
   Knocker(const Knocker&) = delete;
@@ -39,8 +46,8 @@ class Knocker final {
 
   // Only numeric addresses. One that is being asked is not asked twice.
   void knock(const NodeId& node, const Endpoint& at, MonoTime now);
-  // Goes on with what is under way. The nodes whose address refuses, each once.
-  std::vector<NodeId> tick(MonoTime now);
+  // Goes on with what is under way. Returns each knock that has ended.
+  std::vector<Outcome> tick(MonoTime now);
   // When tick() has something to do at the latest; kNever if nothing is under way.
   MonoTime next() const;
   // Readable when tick() has something to do earlier; -1 if nothing is under way.
@@ -48,7 +55,6 @@ class Knocker final {
   std::size_t under_way() const { return knocks_.size(); }
 
  private:
-  enum class Answer : unsigned char { kPending, kRefused, kGreeted, kDropped, kUnknown };
   struct Knock {
     NodeId node;
     Endpoint at;

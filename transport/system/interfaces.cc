@@ -57,7 +57,7 @@ bool same_network(const Octets& a, const Octets& b, const Octets& mask) {
 }
 
 // Of all interfaces that are up; null if the kernel does not say.
-using Addresses = std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)>;
+using Addresses = std::unique_ptr<ifaddrs, void (*)(ifaddrs*)>;
 Addresses addresses() {
   ifaddrs* first = nullptr;
   if (::getifaddrs(&first) != 0) first = nullptr;
@@ -100,24 +100,14 @@ bool is_bridge(const std::string& name) {
   return ::stat(("/sys/class/net/" + name + "/bridge").c_str(), &there) == 0;
 }
 
-bool is_near(const std::string& host, const ifaddrs* first) {
-  Octets wanted{};
-  const int family = host.find(':') != std::string::npos ? AF_INET6 : AF_INET;
-  const auto address = host.substr(0, host.find('%'));
-  if (::inet_pton(family, address.c_str(), wanted.data()) != 1) return false;
-  std::set<std::string> through;
-  for (const auto* at = first; at != nullptr; at = at->ifa_next) {
-    const bool whole = at->ifa_addr != nullptr && at->ifa_netmask != nullptr;
-    if ((at->ifa_flags & IFF_UP) == 0 || !whole || at->ifa_addr->sa_family != family) continue;
-    const auto own = octets_of(at->ifa_addr, family);
-    if (!same_network(own, wanted, octets_of(at->ifa_netmask, family))) continue;
-    if ((at->ifa_flags & IFF_LOOPBACK) != 0) return true;
-    if (own == wanted) return false;
-    through.insert(at->ifa_name);
-  }
-  return std::any_of(through.begin(), through.end(), [](const std::string& name) {
-    return !is_bridge(name) || ways_out().contains(name);
-  });
+// The names "wl" and "ww" are systemd's and the kernel's prefixes for Wi-Fi and for mobile networks.
+InterfaceSpeed speed_of(const ifaddrs& at) {
+  const std::string name = at.ifa_name;
+  if (name.starts_with("wl") || name.starts_with("ww")) return {InterfaceSpeed::Medium::kRadio};
+  if ((at.ifa_flags & (IFF_BROADCAST | IFF_LOOPBACK)) == 0) return {InterfaceSpeed::Medium::kTunnel};
+  int megabits = 0;
+  std::ifstream("/sys/class/net/" + name + "/speed") >> megabits;
+  return {InterfaceSpeed::Medium::kCable, std::max(megabits, 0)};
 }
 
 }  // namespace
@@ -142,11 +132,24 @@ Endpoint socket_end(int fd, int (*of)(int, sockaddr*, socklen_t*)) {
   return {numeric_host(generic), ntohs(reinterpret_cast<const sockaddr_in&>(address).sin_port)};
 }
 
-std::optional<std::string> nearest(const std::vector<std::string>& hosts) {
-  const auto all = addresses();
-  const auto found = std::find_if(hosts.begin(), hosts.end(),
-                                  [&](const auto& host) { return is_near(host, all.get()); });
-  return found == hosts.end() ? std::nullopt : std::optional(*found);
+LocalNetworks::LocalNetworks() : first_(addresses()) {}
+
+Path LocalNetworks::path_to(const std::string& host) const {
+  Path path;
+  Octets wanted{};
+  const int family = host.find(':') != std::string::npos ? AF_INET6 : AF_INET;
+  if (Endpoint{host}.is_link_local() || ::inet_pton(family, host.c_str(), wanted.data()) != 1) return path;
+  for (const auto* at = first_.get(); at != nullptr; at = at->ifa_next) {
+    const bool whole = at->ifa_addr != nullptr && at->ifa_netmask != nullptr;
+    if ((at->ifa_flags & IFF_UP) == 0 || !whole || at->ifa_addr->sa_family != family) continue;
+    const auto own = octets_of(at->ifa_addr, family);
+    if (!same_network(own, wanted, octets_of(at->ifa_netmask, family))) continue;
+    if (own == wanted && (at->ifa_flags & IFF_LOOPBACK) == 0) return {.is_remote = false};
+    const bool is_inner = is_bridge(at->ifa_name) && !ways_out().contains(at->ifa_name);
+    if ((at->ifa_flags & IFF_RUNNING) != 0 && !is_inner)
+      path.direct = std::max(path.direct, std::optional(speed_of(*at)));
+  }
+  return path;
 }
 
 std::vector<Interface> interfaces() {
@@ -171,6 +174,7 @@ std::vector<Interface> interfaces() {
     interface.running = (at->ifa_flags & IFF_RUNNING) != 0;
     interface.routed = out.contains(interface.name);
     interface.inner = !interface.routed && is_bridge(interface.name);
+    if (interface.routed) interface.speed = speed_of(*at);
     if (interface.index != 0) found.push_back(std::move(interface));
   }
   return found;
@@ -180,7 +184,7 @@ std::vector<std::string> hosts_here() {
   // A machine without IPv4 has IPv6, at least on its links.
   const auto scope = [](const Interface& one) { return !one.ipv6 ? 2 : one.link_local ? 0 : 1; };
   const auto rank = [&](const Interface& one) {
-    return std::tuple(!one.inner, one.running, scope(one), one.routed);
+    return std::tuple(!one.inner, one.running, scope(one), one.routed, one.speed);
   };
   auto all = interfaces();
   std::erase_if(all, [](const Interface& one) { return one.loopback; });

@@ -4,14 +4,26 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <compare>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "transport/endpoint.h"
 
+struct ifaddrs;
+
 namespace headrace::transport {
+
+// A greater value is a faster link. A tunnel's own figure says nothing of the links that carry it.
+struct InterfaceSpeed {
+  enum class Medium : std::uint8_t { kTunnel, kRadio, kCable };
+  Medium medium = Medium::kTunnel;
+  int megabits = 0;  // Megabits per second, or 0 if unknown.
+  auto operator<=>(const InterfaceSpeed&) const = default;
+};
 
 // One address of an interface that is up.
 struct Interface {
@@ -29,16 +41,32 @@ struct Interface {
   // A bridge that leads nowhere but to the containers and virtual machines here: other machines have
   // one with the same address.
   bool inner = false;
+  InterfaceSpeed speed{};  // Only if `routed`.
   bool operator==(const Interface&) const = default;
 };
 
 // Empty if the kernel does not say.
 std::vector<Interface> interfaces();
 
-// The first of these numeric addresses that lies in the network of an interface, so that no router
-// need help. What is this machine's own, loopback apart, or lies behind an inner bridge does not: it
-// is somebody else's who has one like it.
-std::optional<std::string> nearest(const std::vector<std::string>& hosts);
+// How this machine reaches an address of another machine. A greater value is a better path.
+struct Path {
+  bool is_remote = true;  // False if this machine has the same address, except on loopback.
+  // The link in whose network the address lies, so that no router need help. Inner bridges and
+  // link-local addresses do not count, because their numbers are the same everywhere.
+  std::optional<InterfaceSpeed> direct{};
+  auto operator<=>(const Path&) const = default;
+};
+
+// The networks of the interfaces, as they were at construction.
+class LocalNetworks final {
+ public:
+  LocalNetworks();
+  // A name gets the default path.
+  Path path_to(const std::string& host) const;
+
+ private:
+  std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> first_;
+};
 
 // Where other machines may reach this one, the likeliest first: at most wire::kHosts numeric
 // addresses. Empty while there is only loopback.

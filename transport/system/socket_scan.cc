@@ -30,7 +30,7 @@ std::vector<SocketState> scan_sockets(
     const bool moves = info.tcpi_unacked > 0 ? info.tcpi_last_ack_recv < kAcknowledgedWithinMs
                                              : info.tcpi_last_data_sent < kSentWithinMs;
     sockets.push_back({fd, std::move(peer), Micros{info.tcpi_rtt}, info.tcpi_bytes_acked,
-                       has_backlog, has_backlog && moves});
+                       has_backlog, has_backlog && moves, queued == 0});
   }
   return sockets;
 }

@@ -19,6 +19,7 @@ struct SocketState {
   bool has_backlog = false;        // The peer has not acknowledged more than a few small messages.
   // Whether the backlog moves. False 0.5 s after the peer stops reading, and 3 s into a partition.
   bool advances = false;
+  bool is_empty = true;  // The peer has acknowledged everything.
 };
 
 // Returns the TCP connections that `is_own` accepts. The others belong to the application, and must

@@ -59,6 +59,7 @@ struct End : transport::TransportEvents {
   void turn() {
     transport.poll(Millis{10}, *this);
     std::vector<Bytes> gone;
+    links.follow_addresses(runtime::mono_now());
     links.flush(gone);
   }
   std::size_t messages() const {
@@ -223,34 +224,55 @@ TEST_CASE("of many nodes the one for which most waits makes room") {
   CHECK(test::metric(a.links, "link_queue_bytes") > 100 * large.size());  // all of 4's twenty had stayed
 }
 
-TEST_CASE("who tells an address in a network that is not ours is dialled where it was heard") {
+TEST_CASE("a link leaves an address at which nobody answers") {
   End a(1);
-  End b(2);
-  auto far = b.reach(2, 102);
-  for (auto* told : {&far.control, &far.data})
-    told->replace(told->find("127.0.0.1"), 9, "240.0.0.7");
-  const auto send = [&](char fill) {
-    for (const auto lane : {Lane::kControl, Lane::kData}) {
-      a.links.append(node(2), lane, message(10, fill));
-    }
-  };
-  SECTION("heard before it is reached") {
-    a.links.heard(node(2), "127.0.0.1");
-    REQUIRE(a.links.reach(far));
+  End b(2, "127.0.0.3");
+  auto told = b.reach(2, 102);
+  for (auto* text : {&told.control, &told.data}) text->replace(text->find("127.0.0.3"), 9, "127.0.0.2");
+  if (GENERATE(true, false)) {
+    told.hosts = {"127.0.0.2", "127.0.0.4", "127.0.0.3"};
+  } else {
+    a.links.addresses().on_beacon(node(2), "127.0.0.3", runtime::mono_now());
   }
-  SECTION("heard afterwards") {
-    REQUIRE(a.links.reach(far));
-    CHECK(a.links.endpoint_of(node(2))->host == "240.0.0.7");
-    a.links.heard(node(2), "127.0.0.1");
-  }
-  CHECK(*a.links.endpoint_of(node(2)) == b.transport.control_endpoint());
-  a.links.heard(node(2), "127.0.0.2");  // no better than the one that is known
-  CHECK(*a.links.endpoint_of(node(2)) == b.transport.control_endpoint());
-  send('x');
+  REQUIRE(a.links.reach(told));
+  CHECK(a.links.endpoint_of(node(2))->host == "127.0.0.2");
+  a.links.append(node(2), Lane::kControl, message(10));
+  REQUIRE(turn_until(a, b, [&] { return a.links.endpoint_of(node(2))->host == "127.0.0.3"; }));
+  for (const auto lane : {Lane::kControl, Lane::kData}) a.links.append(node(2), lane, message(10));
   CHECK(turn_until(a, b, [&] { return b.messages() == 2; }));
 }
 
-TEST_CASE("of several addresses the nearest is dialled, and loopback where it is the same") {
+TEST_CASE("a link leaves an address at which another node answers, after missed pings") {
+  End a(1);
+  End b(2, "127.0.0.3");
+  const transport::Endpoint taken{"127.0.0.2", b.transport.control_endpoint().port};
+  const auto other = Transport::open({.node = node(3), .listen = taken});
+  REQUIRE(other);
+  auto told = b.reach(2, 102);
+  told.control = taken.text();
+  told.hosts = {"127.0.0.2", "127.0.0.3"};
+  REQUIRE(a.links.reach(told));
+  const bool is_proven = GENERATE(false, true);
+  const auto now = runtime::mono_now();
+  for (const bool is_answered : {is_proven, false, false}) a.links.addresses().on_ping(node(2), now, is_answered, now);
+  REQUIRE(turn_until(a, b, [&] { return a.links.addresses().next() == kNever; }));
+  CHECK(a.links.endpoint_of(node(2))->host == (is_proven ? "127.0.0.2" : "127.0.0.3"));
+}
+
+TEST_CASE("a message to a dead member goes to each of its addresses") {
+  End a(1);
+  End b(2, "127.0.0.3");
+  auto told = b.reach(2, 102);
+  told.control.replace(told.control.find("127.0.0.3"), 9, "127.0.0.2");
+  told.hosts = {"127.0.0.2", "127.0.0.3"};
+  REQUIRE(a.links.reach(told));
+  a.links.unreach(node(2));
+  a.links.append_endpoint(told.control, message(1), runtime::mono_now(), node(2));
+  CHECK(turn_until(a, b, [&] { return b.messages() == 1; }));
+}
+
+// Nothing is sent, so no address is contacted.
+TEST_CASE("the first choice is an address in a network of ours, or loopback where it is the same") {
   End a(1);
   auto told = a.reach(2, 102);
   told.control = "tcp://240.0.0.7:7420";
@@ -267,14 +289,6 @@ TEST_CASE("of several addresses the nearest is dialled, and loopback where it is
     REQUIRE(links.reach(told));
     CHECK(links.endpoint_of(node(2))->host == (loopback == 5 ? "127.0.0.1" : "240.0.0.7"));
   }
-}
-
-TEST_CASE("who tells an address in a network of ours is dialled there, wherever it was heard") {
-  End a(1);
-  const End b(2);
-  a.links.heard(node(2), "127.0.0.2");
-  REQUIRE(a.links.reach(b.reach(2, 102)));
-  CHECK(*a.links.endpoint_of(node(2)) == b.transport.control_endpoint());
 }
 
 TEST_CASE("a node's first and last messages survive the certificate exchange") {

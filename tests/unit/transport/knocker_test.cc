@@ -42,13 +42,21 @@ struct Listener {
   Endpoint at = loopback(reserved);
 };
 
+std::vector<NodeId> refused_at(Knocker& knocker, MonoTime now) {
+  std::vector<NodeId> refused;
+  for (const auto& knock : knocker.tick(now)) {
+    if (knock.answer == Knocker::Answer::kRefused) refused.push_back(knock.node);
+  }
+  return refused;
+}
+
 // Ticks at `now`, in real time until something is said or nothing is under way; false after the
 // deadline.
 bool run(Knocker& knocker, std::vector<NodeId>& refused, MonoTime now) {
   const auto end = std::chrono::steady_clock::now() + kDeadline;
   while (refused.empty() && knocker.under_way() > 0) {
     if (std::chrono::steady_clock::now() > end) return false;
-    refused = knocker.tick(now);
+    refused = refused_at(knocker, now);
   }
   return true;
 }
@@ -82,10 +90,10 @@ TEST_CASE("a listener that is slow is not taken for gone") {
   const Listener slow(8);  // the kernel answers for it; it never looks
   Knocker knocker;
   knocker.knock(node_id(1), slow.at, kStart);
-  CHECK(knocker.tick(kStart).empty());
+  CHECK(refused_at(knocker, kStart).empty());
   CHECK(knocker.under_way() == 1);
   CHECK(knocker.next() == kStart + Knocker::kPatience);
-  CHECK(knocker.tick(kStart + Knocker::kPatience).empty());
+  CHECK(refused_at(knocker, kStart + Knocker::kPatience).empty());
   CHECK(knocker.under_way() == 0);
 }
 
@@ -103,8 +111,8 @@ TEST_CASE("a listener whose backlog is full is not taken for gone") {
   }
   Knocker knocker;
   knocker.knock(node_id(1), full.at, kStart);
-  CHECK(knocker.tick(kStart).empty());
-  CHECK(knocker.tick(kStart + Knocker::kPatience).empty());
+  CHECK(refused_at(knocker, kStart).empty());
+  CHECK(refused_at(knocker, kStart + Knocker::kPatience).empty());
   CHECK(knocker.under_way() == 0);
   for (const int fd : waiting) ::close(fd);
 }
@@ -113,9 +121,9 @@ TEST_CASE("a process that ends while it is asked is found gone by asking again")
   Listener ending(8);
   Knocker knocker;
   knocker.knock(node_id(1), ending.at, kStart);
-  REQUIRE(knocker.tick(kStart).empty());
+  REQUIRE(refused_at(knocker, kStart).empty());
   ending.close();  // what waits in its backlog is cut
-  CHECK(knocker.tick(kStart).empty());
+  CHECK(refused_at(knocker, kStart).empty());
   CHECK(knocker.next() == kStart + Knocker::kPause);
   std::vector<NodeId> refused;
   REQUIRE(run(knocker, refused, kStart + Knocker::kPause));
@@ -137,7 +145,7 @@ TEST_CASE("a node is asked once at a time, names are not asked, and what waits i
   // All get their turn, kAtATime of them at once.
   MonoTime now = kStart;
   for (std::size_t i = 0; i <= Knocker::kWaiting / Knocker::kAtATime; ++i) {
-    CHECK(knocker.tick(now).empty());
+    CHECK(refused_at(knocker, now).empty());
     now += Knocker::kPatience;
   }
   CHECK(knocker.under_way() == 0);

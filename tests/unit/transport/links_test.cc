@@ -133,7 +133,7 @@ TEST_CASE("a closed link takes nothing, and closing it again is fine") {
   CHECK(a.send(link, Lane::kControl, frame) == Sent::kClosed);
   CHECK(frame == "y");
   a.close_link(link);
-  CHECK(a.set_data_endpoint(link, b.data_endpoint()).error().code == Code::kNotFound);
+  CHECK(a.set_endpoint(link, Lane::kData, b.data_endpoint()).error().code == Code::kNotFound);
   CHECK(link_to(a, b) != link);
 }
 
@@ -145,10 +145,10 @@ TEST_CASE("data waits for its endpoint to be told, and follows it when it change
   Inbox inbox;
   Bytes frame = "to b";
   CHECK(a.send(link, Lane::kData, frame) == Sent::kClosed);
-  REQUIRE(a.set_data_endpoint(link, b.data_endpoint()));
+  REQUIRE(a.set_endpoint(link, Lane::kData, b.data_endpoint()));
   REQUIRE(a.send(link, Lane::kData, frame) == Sent::kQueued);
   REQUIRE(turn_until(b, inbox, [&] { return inbox.mail.size() == 1; }));
-  REQUIRE(a.set_data_endpoint(link, c.data_endpoint()));
+  REQUIRE(a.set_endpoint(link, Lane::kData, c.data_endpoint()));
   frame = "to c";
   REQUIRE(a.send(link, Lane::kData, frame) == Sent::kQueued);
   REQUIRE(turn_until(c, inbox, [&] { return inbox.mail.size() == 2; }));
@@ -161,7 +161,7 @@ TEST_CASE("what can't be dialled is refused before anything is opened") {
   CHECK(a.open_link(Endpoint{"127.0.0.1", 0}).error().code == Code::kInvalid);
   CHECK(a.open_link(Endpoint{"127.0.0.1", 1}, Endpoint{"::", 1}).error().code == Code::kInvalid);
   const auto link = a.open_link(Endpoint{"127.0.0.1", 1}).value();
-  CHECK(a.set_data_endpoint(link, Endpoint{"127.0.0.1", 0}).error().code == Code::kInvalid);
+  CHECK(a.set_endpoint(link, Lane::kData, Endpoint{"127.0.0.1", 0}).error().code == Code::kInvalid);
 }
 
 TEST_CASE("over the cap the least recently used DEALER is closed, its mail still leaves") {

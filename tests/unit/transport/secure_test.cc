@@ -271,7 +271,7 @@ TEST_CASE("a migrating node follows a peer that turns secure, and back") {
   REQUIRE(gets_through(sender, link, *peer, "plain"));
   for (const auto& security : {secured(2), Security{}}) {
     peer.emplace(2, security, address);
-    REQUIRE(sender.transport.set_data_endpoint(link, peer->transport.data_endpoint()));
+    REQUIRE(sender.transport.set_endpoint(link, Lane::kData, peer->transport.data_endpoint()));
     CHECK(gets_through(sender, link, *peer, "again"));
   }
 }

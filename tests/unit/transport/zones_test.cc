@@ -37,10 +37,11 @@ TEST_CASE("other addresses and names are dialled as they are told") {
   }
 }
 
-TEST_CASE("an address is near if an interface is in its network") {
-  for (const char* host : {"127.0.0.1", "127.200.3.4"}) CHECK(nearest({host}) == host);
-  for (const char* host : {"240.0.0.7", "100::7", "localhost", ""}) CHECK_FALSE(nearest({host}));
-  CHECK(nearest({"240.0.0.7", "127.0.0.1", "127.0.0.2"}) == "127.0.0.1");
+TEST_CASE("the path to an address is direct if an interface is in its network") {
+  const LocalNetworks networks;
+  for (const char* host : {"127.0.0.1", "127.200.3.4"}) CHECK(networks.path_to(host) > Path{});
+  for (const char* host : {"240.0.0.7", "100::7", "fe80::1%lo", "localhost", ""})
+    CHECK(networks.path_to(host) == Path{});
 }
 
 TEST_CASE("of no more than so many addresses the interface is learned") {

@@ -306,7 +306,7 @@ class Machine final {
   // The simulator ignores these actions. A new action does not compile until it is listed here or
   // has an overload.
   template <OneOf<JobNoted, WaitRefused, SystemEvent, ClientSubscribe, ClientUnsubscribe, ClientPublish,
-                  ServeCall, MembersChanged, ReadyNow, RevocationsChanged, NodeRefused> Ignored>
+                  ServeCall, MembersChanged, ReadyNow, RevocationsChanged, NodeRefused, PingEnded> Ignored>
   void act(Ignored&) {}
   void watch(const NodeId& to, BytesView message);
   void flush_links();
