@@ -1,10 +1,14 @@
 #include "nodes/shared_memory/pages.h"
 
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstring>
+
+#include "transport/system/tcp.h"
 
 namespace headrace::runtime {
 namespace {
@@ -39,19 +43,36 @@ void unmap_except(char* base, const std::vector<PageRange>& mapped,
 }
 
 // mremap() exchanges the pages in one step, so a reader sees the same bytes throughout.
-bool make_private(char* base, const PageRange& pages) {
+bool make_private(char* base, const PageRange& pages, std::string_view writable) {
   char* const place = base + pages.begin;
-  const auto size = pages.end - pages.begin;
+  const auto size = pages.size();
   void* const copy = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
   if (copy == MAP_FAILED) return false;
   std::memcpy(copy, place, size);
-  if (::mprotect(copy, size, PROT_READ) == 0 &&
+  const auto* const copied = static_cast<const char*>(copy);
+  if ((writable.empty() ||
+       writable == std::string_view(copied + (writable.data() - place), writable.size())) &&
       ::mremap(copy, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, place) != MAP_FAILED) {
     return true;
   }
   ::munmap(copy, size);
   return false;
+}
+
+// See the kernel's Documentation/admin-guide/mm/pagemap.rst.
+bool is_unwritten(const char* address, std::size_t size) {
+  constexpr std::uint64_t kPresentOrSwapped = 3ULL << 62, kOfFile = 1ULL << 61;
+  std::vector<std::uint64_t> entries(size / page_bytes());
+  const auto first = reinterpret_cast<std::uintptr_t>(address) / page_bytes();
+  const auto bytes = static_cast<ssize_t>(entries.size() * sizeof entries[0]);
+  const transport::Descriptor map(::open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC));
+  const auto shows_file = [](std::uint64_t entry) {
+    return (entry & kPresentOrSwapped) == 0 || (entry & kOfFile) != 0;
+  };
+  return ::pread(map.get(), entries.data(), bytes, static_cast<off_t>(first * sizeof entries[0])) ==
+             bytes &&
+         std::ranges::all_of(entries, shows_file);
 }
 
 }  // namespace headrace::runtime

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 namespace headrace::runtime {
@@ -12,6 +13,9 @@ namespace headrace::runtime {
 struct PageRange {
   std::size_t begin = 0;
   std::size_t end = 0;
+
+  std::size_t size() const { return end - begin; }
+  bool operator==(const PageRange&) const = default;
 };
 
 std::size_t page_floor(std::size_t offset);
@@ -25,8 +29,12 @@ std::vector<PageRange> pages_of(std::vector<PageRange> bytes);
 void unmap_except(char* base, const std::vector<PageRange>& mapped,
                   const std::vector<PageRange>& kept);
 
-// Replaces read-only pages by a private copy at the same address. Other threads may read the pages
-// meanwhile. Returns false, and changes nothing, if there is no memory for the copy.
-bool make_private(char* base, const PageRange& pages);
+// Replaces pages by a private copy at the same address. Other threads may read the pages meanwhile.
+// Returns false, and changes nothing, if there is no memory or if `writable` changes during the copy.
+// A write in the instant between that comparison and the replacement is lost.
+bool make_private(char* base, const PageRange& pages, std::string_view writable = {});
+
+// Whether all pages of this private mapping still show the file. False if the kernel does not say.
+bool is_unwritten(const char* address, std::size_t size);
 
 }  // namespace headrace::runtime

@@ -159,6 +159,7 @@ PoolFile::~PoolFile() {
 
 // Unmaps everything. A block may still count as held after a fork (see prepare_fork()).
 void PoolFile::unmap() {
+  private_.unmap_unused();
   unmap_except(base_, mapped_, {});
   mapped_.clear();
   base_ = nullptr;
@@ -310,13 +311,40 @@ PayloadCopy PoolFile::copy_unlocked(const wire::PoolBlock& block) const {
 
 // A reader cannot free single pages of the file, and the publisher may have been killed.
 void PoolFile::set_departed() {
-  const std::lock_guard lock(registry().mutex);
+  std::unique_lock lock(registry().mutex);
+  auto unneeded = private_.detach();
+  lock.unlock();
+  unneeded.clear();
+  lock.lock();
   if (std::exchange(departed_, true)) return;
   ++registry().departed;
   if (descriptor_ < 0) return;
   unmap_unheld();
   const auto moves = [this](const PageRange& pages) { return make_private(base_, pages); };
   if (std::ranges::all_of(mapped_, moves)) ::close(std::exchange(descriptor_, -1));
+}
+
+std::optional<PayloadView> PoolFile::private_view(const PayloadView& view) {
+  const BytesView bytes = view.bytes();
+  if (bytes.size() < limits::kSharedMappedBytes) return std::nullopt;
+  std::unique_lock lock(registry().mutex);
+  // A departed pool has unmapped some of its range, and other memory may be there now.
+  const auto found = std::ranges::find_if(registry().files, [&](const PoolFile* file) {
+    return !file->departed_ && file->descriptor_ >= 0 && file->contains(bytes.data());
+  });
+  if (found == registry().files.end()) return std::nullopt;
+  const auto file = (*found)->shared_from_this();  // `view` keeps it alive.
+  const auto offset = static_cast<std::size_t>(bytes.data() - file->base_);
+  const PageRange pages{page_floor(offset), page_ceiling(offset + bytes.size())};
+  char* const address = file->private_.take(file->descriptor_, pages, view);
+  lock.unlock();
+  if (address == nullptr) return std::nullopt;
+  const std::shared_ptr<char> mapping(address, [file](char* given_up) {
+    std::unique_lock held(registry().mutex);
+    const PayloadView block = file->private_.give_back(given_up);
+    held.unlock();
+  });
+  return PayloadView({address + (offset - pages.begin), bytes.size()}, mapping);
 }
 
 // The caller holds the registry's mutex.

@@ -17,11 +17,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
 #include "core/event/shared_memory.h"
 #include "nodes/shared_memory/pages.h"
+#include "nodes/shared_memory/private_mappings.h"
 
 namespace headrace::runtime {
 
@@ -52,6 +54,10 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
   PayloadCopy hold(const wire::PoolBlock& block);
   // The publisher is gone, and hold() is not called again. Copies the held blocks.
   void set_departed();
+
+  // Returns the same bytes in pages whose changes nobody else sees. Returns nothing if `view` is in
+  // no pool, or if a copy is faster.
+  static std::optional<PayloadView> private_view(const PayloadView& view);
 
  private:
   struct Registry;
@@ -87,6 +93,7 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
   std::uint64_t last_stamp_ = 0;
   std::unordered_map<std::uint64_t, Hold> holds_;  // By the block's offset.
   std::size_t held_bytes_ = 0;
+  PrivateMappings private_;
 };
 
 }  // namespace headrace::runtime

@@ -13,6 +13,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/events/payloads.h"
 #include "bindings/python/refusals.h"
+#include "nodes/shared_memory/pool_file.h"
 
 namespace headrace::python {
 
@@ -31,6 +32,7 @@ struct EventObject {
   std::uint64_t seq;
   unsigned attempt;
   bool durable;
+  bool is_private;  // No other reader sees the memory of `uncopied`.
   std::shared_ptr<Replier>* replier;  // null: the event is no request
 };
 
@@ -86,10 +88,21 @@ PyObject* event_payload(PyObject* self, void*) {
   Py_INCREF(event.payload);
   return event.payload;
 }
+// Libraries such as PyTorch write to read-only buffers, so no view may share memory with another reader.
 PyObject* event_view(PyObject* self, void*) {
-  const auto& event = as_event(self);
-  if (event.payload != nullptr) return PyMemoryView_FromObject(event.payload);
-  return returned([&] { return to_memoryview(*event.uncopied); });
+  auto& event = as_event(self);
+  return returned([&]() -> py::object {
+    if (event.payload == nullptr && !event.is_private) {
+      auto mapped = runtime::PoolFile::private_view(*event.uncopied);
+      event.is_private = mapped.has_value();
+      if (mapped) *event.uncopied = std::move(*mapped);
+    }
+    if (event.payload == nullptr && event.is_private) return to_memoryview(*event.uncopied);
+    const py::bytes payload = py::handle(self).attr("payload");
+    // Python has one object for each single byte.
+    if (py::len(payload) == 1) return to_memoryview(PayloadView::copy_of(std::string_view(payload)));
+    return py::memoryview(payload);
+  });
 }
 PyObject* event_node(PyObject* self, void*) { return hex(as_event(self).node); }
 PyObject* event_id(PyObject* self, void*) { return hex(as_event(self).id); }

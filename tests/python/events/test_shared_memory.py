@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import ctypes
 import gc
 import os
 import queue
@@ -61,6 +62,28 @@ def test_a_view_is_read_only_and_the_payload_is_bytes(nodes, size):
     assert view == event.payload == event.view == payload
 
 
+@pytest.mark.parametrize("size", [20_000, 70_000, SIZE])
+@pytest.mark.parametrize("shared_memory", [True, False])
+def test_a_write_to_a_view_changes_nothing_for_other_readers(size, shared_memory):
+    with (
+        headrace.Node(shared_memory=shared_memory) as publisher,
+        headrace.Node(join=publisher.endpoint) as subscriber,
+    ):
+        readers = [node.subscribe("a") for node in (publisher, subscriber, subscriber)]
+        publisher.wait_listener("a", 20)
+        wait_for(lambda: publisher.match_count("a") == 2)
+        if shared_memory:
+            start_sharing(publisher, subscriber)
+        for number in range(1, 21):  # The later events reuse the memory of the earlier ones.
+            publisher.publish("a", payload=bytes([number]) * size, retain=True)
+            for place, events in enumerate(readers):
+                array = numpy.frombuffer(events.next(20).view, "u1")
+                assert (array == number).all()
+                if (number + place) % 3:  # As PyTorch does.
+                    ctypes.memset(array.ctypes.data + size // 2, 0, size // 2)
+        assert subscriber.subscribe("a", latest=True).next(20).payload == bytes([20]) * size
+
+
 def test_a_large_payload_parses_as_json(nodes):
     publisher, _, events = nodes
     publisher.publish("frames", payload=b" " * SIZE + b"[1]")
@@ -82,14 +105,15 @@ def test_a_view_outlives_both_nodes_and_does_not_keep_the_pool(nodes):
 
 
 @pytest.mark.parametrize("end", ["close", "kill"])
-def test_a_kept_event_does_not_keep_the_pool_of_a_departed_publisher(end):
-    code = """
+@pytest.mark.parametrize("size", [40_000, 200_000])
+def test_a_kept_event_does_not_keep_the_pool_of_a_departed_publisher(end, size):
+    code = f"""
         import sys, headrace
         with headrace.Node(join=sys.argv[1]) as node:
             print(node.id, flush=True)
             node.wait_listener("a", 20)
             for line in sys.stdin:
-                node.publish("a", payload=b"a" * 40_000)
+                node.publish("a", payload=b"a" * {size})
     """
     with (
         headrace.Node() as node,
@@ -99,11 +123,13 @@ def test_a_kept_event_does_not_keep_the_pool_of_a_departed_publisher(end):
         pool = f"headrace-{publisher.line()}"
         while not shared(node):
             publisher.tell("publish")
-            kept = events.next(20).view
+            kept = events.next(20)
+        if size > 128 << 10:
+            assert kept.view[0] == ord("a")
         assert pool in Path("/proc/self/maps").read_text()
         publisher.kill() if end == "kill" else publisher.stdin.close()
         wait_for(lambda: pool not in Path("/proc/self/maps").read_text())
-        assert kept == b"a" * 40_000
+        assert kept.view == b"a" * size
 
 
 @pytest.mark.parametrize("method", ["publish", "try_publish"])

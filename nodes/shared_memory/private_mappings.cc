@@ -1,0 +1,80 @@
+#include "nodes/shared_memory/private_mappings.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "headrace/limits/shared_memory.h"
+#include "transport/system/tcp.h"
+
+namespace headrace::runtime {
+namespace {
+
+constexpr std::size_t kUnusedMappings =
+    32;  // More than the large payloads in a window and a queue.
+
+// A mapping would keep the locks of `pool` alive, so the mapping gets a descriptor of its own.
+char* map_privately(int pool, const PageRange& pages) {
+  const auto path = "/proc/self/fd/" + std::to_string(pool);
+  const transport::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  void* const address = ::mmap(nullptr, pages.size(), PROT_READ | PROT_WRITE, MAP_PRIVATE,
+                               file.get(), static_cast<off_t>(pages.begin));
+  return address == MAP_FAILED ? nullptr : static_cast<char*>(address);
+}
+
+}  // namespace
+
+char* PrivateMappings::take(int pool, const PageRange& pages, const PayloadView& block) {
+  if (is_detached_) return nullptr;
+  const auto kept = std::ranges::find(unused_, pages, &Unused::pages);
+  char* address = kept == unused_.end() ? nullptr : take_unused(kept);
+  if (address != nullptr && !is_unwritten(address, pages.size()))
+    ::munmap(std::exchange(address, nullptr), pages.size());
+  if (address == nullptr) address = map_privately(pool, pages);
+  if (address != nullptr) used_.emplace(address, Used{pages, block});
+  return address;
+}
+
+char* PrivateMappings::take_unused(std::vector<Unused>::iterator unused) {
+  char* const address = unused->address;
+  unused_bytes_ -= unused->pages.size();
+  unused_.erase(unused);
+  return address;
+}
+
+PayloadView PrivateMappings::give_back(char* address) {
+  Used used = std::move(used_.extract(address).mapped());
+  unused_.push_back({used.pages, address});
+  unused_bytes_ += used.pages.size();
+  while (!unused_.empty() && (is_detached_ || unused_.size() > kUnusedMappings ||
+                              unused_bytes_ > limits::kSharedKeptBytes)) {
+    const auto size = unused_.front().pages.size();
+    ::munmap(take_unused(unused_.begin()), size);
+  }
+  return std::move(used.block);
+}
+
+std::vector<PayloadView> PrivateMappings::detach() {
+  is_detached_ = true;
+  unmap_unused();
+  std::vector<PayloadView> blocks;
+  for (auto& [address, used] : used_) {
+    const BytesView payload = used.block.bytes();
+    const auto place = reinterpret_cast<std::uintptr_t>(payload.data());
+    if (make_private(address, {0, used.pages.size()},
+                     {address + (place - page_floor(place)), payload.size()}))
+      blocks.push_back(std::exchange(used.block, {}));
+  }
+  return blocks;
+}
+
+void PrivateMappings::unmap_unused() {
+  for (const Unused& one : std::exchange(unused_, {})) ::munmap(one.address, one.pages.size());
+  unused_bytes_ = 0;
+}
+
+}  // namespace headrace::runtime

@@ -1,0 +1,48 @@
+// PrivateMappings: copy-on-write mappings of one pool's blocks, for readers that may write.
+//
+// A new mapping costs more than reading its pages, and a publisher reuses a few blocks. So a mapping
+// is kept for the next payload at its place. On Linux, it shows the file's current bytes unless it
+// has been written to.
+//
+// The owner, a PoolFile, provides the locking.
+#pragma once
+
+#include <cstddef>
+#include <unordered_map>
+#include <vector>
+
+#include "headrace/payload.h"
+#include "nodes/shared_memory/pages.h"
+
+namespace headrace::runtime {
+
+class PrivateMappings final {
+ public:
+  // Maps pages of the pool, and keeps `block` until give_back(). Returns null on failure, and after
+  // detach().
+  char* take(int pool, const PageRange& pages, const PayloadView& block);
+  // Returns the block, which the caller must release without its lock.
+  PayloadView give_back(char* address);
+  // Moves the mappings in use into private memory, and returns their blocks as give_back() does.
+  std::vector<PayloadView> detach();
+  void unmap_unused();
+
+ private:
+  struct Used {
+    PageRange pages;
+    PayloadView block;
+  };
+  struct Unused {
+    PageRange pages;
+    char* address = nullptr;
+  };
+
+  char* take_unused(std::vector<Unused>::iterator unused);
+
+  std::unordered_map<char*, Used> used_;
+  std::size_t unused_bytes_ = 0;
+  std::vector<Unused> unused_;  // The oldest first.
+  bool is_detached_ = false;
+};
+
+}  // namespace headrace::runtime
