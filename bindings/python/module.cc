@@ -15,6 +15,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/open_node.h"
 #include "bindings/python/events/payloads.h"
+#include "bindings/python/events/snapshots.h"
 #include "bindings/python/jobs/queues.h"
 #include "bindings/python/refusals.h"
 #include "bindings/python/replicas.h"
@@ -58,6 +59,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_convert(module);
   bind_event(module);
   bind_payloads(module);
+  bind_snapshots(module);
   bind_running_job(module);
   bind_job_info(module);
   bind_job_inbox(module);

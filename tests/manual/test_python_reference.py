@@ -24,6 +24,10 @@ PUBLIC = {
 CLASSES = {title: value for title, value in PUBLIC.items() if isinstance(value, type)}
 
 
+def is_awaited(method):
+    return any(map(inspect.iscoroutinefunction, (method, getattr(method, "__wrapped__", None))))
+
+
 def rows(text):
     return set(re.findall(r"^\| `(\w+)` \|", text, re.M))
 
@@ -67,9 +71,7 @@ def test_an_async_class_says_which_of_its_attributes_are_awaited(name):
     awaited = listed("Awaited") | set(re.findall(r"^- `await (\w+)\(", section, re.M))
     others = listed("Not awaited") | set(re.findall(r"^- `(\w+)\(", section, re.M))
     assert awaited | others == attributes(cls)
-    assert awaited == {
-        one for one in attributes(cls) if inspect.iscoroutinefunction(getattr(cls, one, None))
-    }
+    assert awaited == {one for one in attributes(cls) if is_awaited(getattr(cls, one, None))}
 
 
 @pytest.mark.parametrize("title", CLASSES)

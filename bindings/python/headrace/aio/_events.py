@@ -23,6 +23,7 @@ from .._types import Params, Payload, Seconds
 from ._calls import Deadline, blocking, forwarded, without_thread
 from ._order import in_order
 from ._registration import Registration, close_registrations
+from ._snapshots import snapshots_contents
 from ._subscription import Subscription
 from ._wakeups import TIME_SLICE, Wakeup
 
@@ -65,6 +66,7 @@ class _Events:
     def _registrations(self) -> set[Registration]:
         return set()
 
+    @snapshots_contents()
     async def publish_durable(
         self,
         topic: str,
@@ -90,6 +92,7 @@ class _Events:
         timeout = math.inf if timeout is None else timeout
         return await in_order(self._sync, later, topic, params, payload, timeout=timeout, **options)
 
+    @snapshots_contents()
     async def request(
         self,
         topic: str,
@@ -105,6 +108,7 @@ class _Events:
         later, now = self._sync._request_later, self._sync.request
         return await without_thread(later, now, topic, params, payload, timeout, headers)
 
+    @snapshots_contents()
     async def request_all(
         self,
         topic: str,
@@ -151,6 +155,7 @@ class NodeEvents(_Events):
     _sync: _headrace.Node
     _publish_yields_at = 0.0
 
+    @snapshots_contents(uses_loans=True)
     async def publish(
         self,
         topic: str,
@@ -295,6 +300,7 @@ class ClientEvents(_Events):
 
     _sync: _headrace.Client
 
+    @snapshots_contents()
     async def publish(
         self,
         topic: str,
