@@ -88,6 +88,18 @@ def test_exit_in_a_callback_ends_the_program_with_its_code(wait):
     assert (done.returncode, done.stdout, done.stderr) == (3, "once\n", "")
 
 
+def test_exit_in_a_callback_ends_a_program_that_uses_gevent():
+    done = run_script("""
+        from gevent import monkey; monkey.patch_all()
+        import sys, headrace
+        with headrace.Node() as node:
+            node.subscribe("quit", lambda event: sys.exit(3))
+            node.publish("quit")
+            node.run()
+        """)
+    assert (done.returncode, done.stderr) == (3, "")
+
+
 def test_a_program_that_has_caught_an_exit_can_be_ended_again():
     done = script("""
         with headrace.Node() as node:
