@@ -5,6 +5,7 @@
 
 #include "core/value/value_codec.h"
 #include "headrace/limits/clients.h"
+#include "headrace/limits/events.h"
 #include "headrace/node.h"
 #include "nodes/events/reading.h"
 #include "nodes/threads/interrupt.h"
@@ -55,15 +56,12 @@ void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
     lock.unlock();
     return first.mapped()(std::move(event));
   }
-  if (overflow_ == Overflow::kDropNewest && !fits(bytes)) {
-    ++dropped_;
-    return;
-  }
+  if (overflow_ == Overflow::kDropNewest && !fits(bytes)) return count_overflow(event);
   events_.push(
       {std::move(event), bytes}, [&] { return fits(bytes); },
       [&](const Entry& old) {
         bytes_ -= old.bytes;
-        ++dropped_;
+        count_overflow(old.event);
         if (old.event.handling) dropped_requests.push_back(old.event.handling);
       });
   bytes_ += bytes;
@@ -86,9 +84,17 @@ void EventQueue::push(const Event& event, std::shared_ptr<Replier> replier,
        bytes);
 }
 
-void EventQueue::drop() {
-  const std::lock_guard lock(mutex_);
+void EventQueue::count_overflow(const ReceivedEvent& event) {
   ++dropped_;
+  if (on_lost_ && lost_.size() < limits::kLatestSeen)
+    lost_[{event.node, event.topic}] = {event.node, event.topic, event.id, event.seq};
+}
+
+void EventQueue::drop(std::uint64_t events) { missed_ += events; }
+
+void EventQueue::watch_losses(OnLost on_lost) {
+  const std::lock_guard lock(mutex_);
+  on_lost_ = std::move(on_lost);
 }
 
 void EventQueue::close() {
@@ -157,6 +163,11 @@ Result<std::optional<ReceivedEvent>> EventQueue::take(std::unique_lock<std::mute
     paused_ = false;
     lock.unlock();
     feeder_->resume();
+  } else if (!lost_.empty()) {
+    std::vector<LostEvent> lost;
+    for (auto& [place, event] : std::exchange(lost_, {})) lost.push_back(std::move(event));
+    lock.unlock();
+    on_lost_(lost);
   }
   return std::optional(std::move(next.event));
 }
@@ -167,6 +178,11 @@ void EventQueue::watch(std::function<void()> ready) {
 }
 
 std::uint64_t EventQueue::dropped() const {
+  const auto overflows = overflowed();  // This also brings missed_ up to date.
+  return overflows + missed_;
+}
+
+std::uint64_t EventQueue::overflowed() const {
   if (feeder_) feeder_->report_drops();
   const std::lock_guard lock(mutex_);
   return dropped_ + feeder_drops_;

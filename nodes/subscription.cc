@@ -49,7 +49,7 @@ class OverflowWatch final {
     bytes_ += kBytesPerEvent + event.payload.size();
     if (bytes_ < kBytesPerLook) return;
     bytes_ = 0;
-    const auto dropped = is_on_ ? buffer.dropped() : 0;
+    const auto dropped = is_on_ ? buffer.overflowed() : 0;
     if (dropped == 0) return;
     is_on_ = false;
     auto warning = overflow_warning(topic_, dropped);
@@ -67,7 +67,7 @@ class OverflowWatch final {
 std::shared_ptr<EventQueue> make_buffer(OnOptions& options, EventAccess::Reader reader) {
   if (!options.durable.empty()) return std::make_shared<EventQueue>();
   const auto most = options.queue.value_or(0);
-  // Only a drop at the registration makes the publisher send a retained event again.
+  // A registration takes all retained events, so `latest` does not fill a buffer that drops the newest.
   const bool drops_in_buffer = reader == EventAccess::Reader::kThread && !options.latest;
   if (options.overflow != Overflow::kDropNewest || drops_in_buffer) {
     options.queue.reset();
@@ -113,6 +113,9 @@ Result<Subscription> EventAccess::subscribe(Node& node, std::string topic, OnOpt
   }
   const bool has_defaults = has_default_buffer(options.overflow, options.queue.has_value());
   const auto buffer = make_buffer(options, reader);
+  // The retained events can overflow the buffer before this function learns the registration's ID.
+  const bool wants_latest = options.latest;
+  if (wants_latest) buffer->watch_losses([](const std::vector<LostEvent>&) {});
   const auto watch = std::make_shared<OverflowWatch>(topic, node.runtime_->log());
   options.requests = options.requests || reader == Reader::kHandler;
   auto callback = filling(buffer, options, watch);
@@ -121,6 +124,13 @@ Result<Subscription> EventAccess::subscribe(Node& node, std::string topic, OnOpt
   auto registration = node.add(wanted, std::move(callback), std::move(options), buffer);
   if (!registration) return fail(registration.error());
   buffer->set_feeder(std::make_shared<RegistrationFeeder>(node.runtime_, registration->id()));
+  if (wants_latest) {
+    buffer->watch_losses([weak = std::weak_ptr(node.runtime_),
+                          id = registration->id()](const std::vector<LostEvent>& lost) {
+      const auto runtime = weak.lock();
+      if (runtime && runtime->usable()) runtime->plane().repeat_latest(id, lost);
+    });
+  }
   if (has_defaults && !buffer->has_backpressure()) watch->start();
   return Subscription(buffer, std::make_shared<const Registration>(std::move(*registration)));
 }

@@ -40,7 +40,7 @@ struct Publish {
   }
 };
 
-// Events arrive as wire::ClientEventMessage until Unsubscribe, or until the client falls silent.
+// Events arrive as wire::ClientEventMessage until Unsubscribe, and while the client is not silent.
 struct Subscribe {
   static constexpr Kind kKind{97};
   static constexpr Server kServer = Server::kNode;
@@ -48,11 +48,16 @@ struct Subscribe {
   using Answer = Nothing;
   std::uint64_t subscription = 0;  // Chosen by the client.
   Wanted wanted{};
+  // Lets the client continue this subscription after an outage, also over a new connection. 0: never.
+  std::uint64_t token = 0;
+  std::uint64_t events = 0;   // Where the node's count begins, if the subscription is new there.
+  std::uint64_t repeats = 0;  // A higher number asks for the retained events again.
 
   template <typename Fields>
   void fields(Fields& f) {
     WantedFields registration{wanted};
     f.number(subscription).one(registration).bin(wanted.evaluator, limits::kFrameBytes);
+    f.number(token).number(events).number(repeats);
   }
 };
 

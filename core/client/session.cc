@@ -27,10 +27,6 @@ Session::Session(SessionOptions options)
       sender_(calls_, frames_, failover_, options_.first_id),
       blobs_(kMostBlobs, kMostBlobBytes) {}
 
-void Session::remember_subscription(std::uint64_t number, Wanted wanted) {
-  subscriptions_.emplace(number, std::move(wanted));
-}
-
 // --- Frames from the node.
 
 void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
@@ -55,14 +51,20 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
       if (call != nullptr) call->wait_cause = cause.text;
       if (call != nullptr && cause.advances) call->advanced_at = now.mono;
     } else if (kind == wire::number(wire::Kind::kClientEvent)) {
-      if (wire::ClientEventMessage event; decode(in, event))
-        out.events.push_back({event, whole(event.payload)});
+      if (wire::ClientEventMessage event; decode(in, event)) on_event(event, out);
     } else if (kind == wire::number(wire::Kind::kClientWarning)) {
       if (wire::ClientWarning warning; decode(in, warning)) on_warning(warning, out);
     } else if (kind == wire::number(wire::Kind::kKnownSubscriptions)) {
-      if (wire::KnownSubscriptions known; decode(in, known)) renew_subscriptions(known);
+      if (wire::KnownSubscriptions known; decode(in, known))
+        write_unawaited(subscriptions_.compare(known, out.missed));
     }
   }
+}
+
+void Session::on_event(const wire::ClientEventMessage& event, Actions& out) {
+  auto payload = whole(event.payload);
+  if (subscriptions_.on_event(event, payload.has_value()))
+    out.events.push_back({event, std::move(payload)});
 }
 
 // With several endpoints, the node counts as silent, and the next search decides.
@@ -73,10 +75,10 @@ void Session::on_other_version(MonoTime now, const wire::FrameReader& frame, Act
 }
 
 void Session::on_warning(const wire::ClientWarning& warning, Actions& out) const {
-  const auto wanted = subscriptions_.find(warning.subscription);
-  if (wanted == subscriptions_.end()) return;
+  const Wanted* wanted = subscriptions_.find(warning.subscription);
+  if (wanted == nullptr) return;
   out.warnings.push_back("node " + printable(node().greeting.name) +
-                         " reports for the subscription to " + shown(wanted->second.topic) + ": " +
+                         " reports for the subscription to " + shown(wanted->topic) + ": " +
                          printable(warning.text));
 }
 
@@ -132,6 +134,8 @@ void Session::take_revocations(Greeting& greeting, Actions& out) {
 
 void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   const std::string& previous = node().endpoints[std::exchange(moved_from_, node().at)];
+  if (!node().greeting.id.is_zero() && node().greeting.id != greeting.id)
+    subscriptions_.on_other_node();
   change_node(calls_, node(), previous, greeting, out.completions);
   failover_.on_offline();  // Nothing may be sent before send_all_again().
   sender_.close_batch(now);
@@ -143,7 +147,7 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   frames_.address_to(greeting);
   sender_.transfers() = {};
   alive_at_ = now;
-  renew_subscriptions({});
+  write_unawaited(subscriptions_.compare({}, out.missed));
   sender_.send_all_again(now);
 }
 
@@ -197,6 +201,7 @@ void Session::on_refused(const Error& why, Actions& out) {
 void Session::close(MonoTime now, Actions& out) {
   sender_.close_batch(now);
   for (const auto& [number, call] : calls_) sender_.cancel_at_node(number, call);
+  if (node().online) write_unawaited(subscriptions_.end_all());  // The node would only pause them.
   calls_.fail_if(
       [](std::uint64_t, const OpenCall& call) {
         auto error = call.error(false, "the client was closed");
@@ -265,18 +270,13 @@ void Session::say_hello(MonoTime now) {
 
 void Session::say_alive(MonoTime now) {
   alive_at_ = now;
-  if (is_in_use()) frames_.write_alive({wire::digest_of_subscriptions(subscriptions_)});
+  write_unawaited(subscriptions_.ask_for_repeats(now));
+  if (is_in_use()) frames_.write_alive({subscriptions_.digest()});
 }
 
-// Nobody waits for the answers. If one of these calls is lost, the next comparison shows that.
-void Session::renew_subscriptions(const wire::KnownSubscriptions& known) {
-  const auto write = [this](call::Any call) { frames_.write(calls_.new_number(), call); };
-  for (const auto number : known.numbers) {
-    if (!subscriptions_.contains(number)) write(call::Unsubscribe{number});
-  }
-  for (const auto& [number, wanted] : subscriptions_) {
-    if (!std::ranges::binary_search(known.numbers, number)) write(call::Subscribe{number, wanted});
-  }
+// If one of these calls is lost, the next comparison of the subscriptions shows that.
+void Session::write_unawaited(std::vector<call::Any> calls) {
+  for (call::Any& call : calls) frames_.write(calls_.new_number(), call);
 }
 
 // --- Several endpoints.

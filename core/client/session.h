@@ -11,12 +11,12 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/client/call_sender.h"
+#include "core/client/subscriptions.h"
 #include "core/wire/blob.h"
 #include "headrace/registration.h"
 
@@ -29,6 +29,7 @@ struct SessionOptions {
   std::string user;                    // As in call::Hello.
   Millis timeout;                      // For a search, and for the greeting after a dial.
   JobId first_id;                      // It must be random. See CallSender.
+  std::uint64_t first_token = 0;       // Random and secret. See call::Subscribe::token.
 };
 
 // What the driver must do after an input, in the order of these fields. It then clears the fields.
@@ -40,6 +41,7 @@ struct Actions {
 
   std::optional<Error> refusal;  // All subscriptions have ended for this reason.
   std::vector<Event> events;
+  std::vector<Subscriptions::Missed> missed;
   std::vector<std::string> warnings;   // The node's warnings about the evaluators of subscriptions.
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
   std::vector<Bytes> revocations;      // Keep them, and call set_revocations() if they are new.
@@ -63,9 +65,14 @@ class Session final {
   std::optional<OpenCall> cancel(std::uint64_t number) { return sender_.cancel(number); }
   void close_batch(MonoTime now) { sender_.close_batch(now); }
   // The session renews a subscription whenever the node has lost it. The program makes the
-  // first call::Subscribe and the call::Unsubscribe itself.
-  void remember_subscription(std::uint64_t number, Wanted wanted);
-  void forget_subscription(std::uint64_t number) { subscriptions_.erase(number); }
+  // first call::Subscribe, which this returns, and the call::Unsubscribe itself.
+  call::Subscribe remember_subscription(std::uint64_t number, Wanted wanted) {
+    return subscriptions_.add(number, std::move(wanted));
+  }
+  void forget_subscription(std::uint64_t number) { subscriptions_.remove(number); }
+  void on_lost(std::uint64_t number, const std::vector<LostEvent>& lost) {
+    subscriptions_.on_lost(number, lost);
+  }
   // The digest of the client's revocations. Without this call, the session asks for none.
   void set_revocations(std::uint64_t digest) { own_revocations_ = digest; }
 
@@ -121,7 +128,8 @@ class Session final {
   bool says_hello() const;
   void say_hello(MonoTime now);
   void say_alive(MonoTime now);
-  void renew_subscriptions(const wire::KnownSubscriptions& known);
+  void on_event(const wire::ClientEventMessage& event, Actions& out);
+  void write_unawaited(std::vector<call::Any> calls);
 
   const SessionOptions options_;
   CallTable calls_;
@@ -129,7 +137,7 @@ class Session final {
   Failover failover_;
   CallSender sender_;
   wire::BlobAssembler blobs_;
-  std::map<std::uint64_t, Wanted> subscriptions_;
+  Subscriptions subscriptions_{options_.first_token};
   std::vector<std::uint64_t> hellos_;  // The numbers of the unanswered hellos, the oldest first.
   MonoTime hello_at_{}, alive_at_{};
   std::uint64_t own_revocations_ = 0;

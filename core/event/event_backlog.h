@@ -52,6 +52,11 @@ struct EventWaiting {
 class EventBacklog final {
  public:
   bool empty() const { return lines_.empty(); }
+  std::size_t size() const {
+    std::size_t events = 0;
+    for (const auto& line : lines_) events += line.size();
+    return events;
+  }
   bool holds(std::string_view topic) const;
 
   // At the end of its topic's line.

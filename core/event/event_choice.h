@@ -28,10 +28,11 @@ class EventChoice final {
   const std::vector<Chosen>& choose(const Route& route, NodeId self, const SelectorInput& event,
                                     std::uint64_t turn, const Load& load, BytesView verdicts = {});
   const std::vector<Chosen>& chosen() const { return chosen_; }  // by the last call
+  // For the event of the last call, which must still exist.
+  bool holds(std::uint32_t condition);
 
  private:
   bool wants(const Route::Wisher& wisher);
-  bool holds(std::uint32_t condition);
 
   const Route* route_ = nullptr;
   const SelectorInput* event_ = nullptr;

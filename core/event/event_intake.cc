@@ -22,6 +22,7 @@ constexpr Millis kResumeEvery{10};  // while a queue that holds back may stop mo
 constexpr std::size_t kBatchesPerTurn = 1024;
 constexpr std::size_t kExpectAtMost = 512;
 constexpr Millis kCountEvery{1'000};  // those who send
+constexpr Millis kRepeatLossesEvery{1'000};
 constexpr std::size_t kSpareBatches = 16;
 constexpr std::size_t kFieldsMax = 64;  // of a message
 constexpr std::size_t kBlobFields = 5;
@@ -38,6 +39,7 @@ void EventIntake::restart(Incarnation self) {
   held_back_.clear();
   watched_.clear();
   control_.clear();
+  for (const auto& [node, source] : sources_) misses_.forget(node);
   sources_.clear();
   sessions_ = 0;
   self_ = self;
@@ -48,7 +50,8 @@ Result<LocalRegistrations::Changed> EventIntake::add(LocalRegistration registrat
   const auto id = registration.id;
   auto changed = registrations_.add(std::move(registration));
   if (!changed) return changed;
-  takers_.emplace(id, std::move(taker));
+  Taker& added = takers_.emplace(id, std::move(taker)).first->second;
+  added.arrivals = &misses_.add(*registrations_.find(id), registrations_.interest(id).id, added.use.missed);
   registrations_changed();
   return changed;
 }
@@ -59,6 +62,7 @@ Result<LocalRegistrations::Changed> EventIntake::remove(RegistrationId id) {
   auto changed = spent ? LocalRegistrations::Changed() : registrations_.remove(id);
   if (!changed) return changed;
   waiting_ -= at->second.queue.charge();
+  misses_.remove(id);
   slow_.forget(id);
   takers_.erase(at);
   std::erase(runnable_, id);
@@ -132,6 +136,7 @@ void EventIntake::count(const Audience& audience, MonoTime now) {
 // It is offered nothing more; what waits for its callbacks is still delivered.
 void EventIntake::spend(RegistrationId id) {
   takers_.at(id).spent = true;
+  misses_.remove(id);
   if (const auto changed = *registrations_.remove(id)) changes_.push_back(*changed);
   registrations_changed();
   end_if_over(id);
@@ -171,8 +176,15 @@ EventIntake::Placed EventIntake::place(const Audience& audience, const EventOrig
     counted.dropped += dropped;
     counted.delivered -= std::min<std::uint64_t>(dropped, acting.size());
   }
-  for (Taker* taker : audience.takers) ++taker->use.offered;
-  if (!audience.simple) count(audience, now);
+  for (Taker* taker : audience.takers) {
+    ++taker->use.offered;
+    if (!taker->counts_selected && !origin.catches_up) taker->arrivals->note(origin.node, origin.life, event.seq);
+  }
+  if (audience.simple) return placed;
+  for (Taker* taker : acting) {
+    if (!origin.catches_up) taker->arrivals->note(origin.node, origin.life, event.seq);
+  }
+  count(audience, now);
   return placed;
 }
 
@@ -223,9 +235,11 @@ EventIntake::Placed EventIntake::push(const std::vector<Taker*>& takers, const E
 }
 
 void EventIntake::count_dropped(Taker& taker, std::uint64_t events) {
+  if (events == 0) return;
   taker.use.dropped += events;
   counts_.dropped += events;
   slow_.dropped(taker.queue.id(), events);
+  misses_.on_dropped(taker.queue.id(), events);
 }
 
 std::vector<SlowWatch<RegistrationId>::News> EventIntake::take_slow(MonoTime now) {
@@ -291,8 +305,9 @@ void EventIntake::on_mark(const NodeId& from, Incarnation life, const wire::Lane
 }
 
 void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query, MonoTime now,
-                           const std::optional<wire::PoolOffer>& offer) {
+                           const std::optional<wire::PoolOffer>& offer, std::uint64_t loss_reports) {
   Source& source = this->source(from, life);
+  if (life == source.life && loss_reports == source.losses.number) source.loss_repeats = 0;
   source.window.on_query(life, query);
   // The sender still waits for a frame to arrive, which may hold the next piece.
   if (now >= source.frame_at + kLaneStall) source.piece_at = now;
@@ -349,6 +364,9 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
         known = kBlobFields;
         wire::BlobPiece piece;
         if (decode(in, piece)) take_piece(source, piece, now);
+      } else if (kind == number(wire::Kind::kTally) && fields >= wire::Tally::kFields) {
+        known = wire::Tally::kFields;
+        if (wire::Tally tally; decode(in, tally)) misses_.on_tally(pending.origin.node, pending.origin.life, tally);
       }
       if (fields < known) in.fail();
       for (auto i = known; i < fields && in.ok(); ++i) in.skip();
@@ -395,11 +413,11 @@ void EventIntake::answer_gone(Source& source, const wire::EventMessage& event) {
   control_.emplace_back(source.node, std::move(message));
 }
 
-void EventIntake::remove_member(const NodeId& node) {
+void EventIntake::set_is_member(const NodeId& node, bool is_member) {
   const auto at = sources_.find(node);
   if (at == sources_.end()) return;
-  at->second->member = false;
-  at->second->pool.reset();
+  at->second->member = is_member;
+  if (!is_member) at->second->pool.reset();
 }
 
 // A source that still holds events back goes with a later call.
@@ -420,6 +438,7 @@ void EventIntake::forget_gone(bool all) {
     if (!goes(&source)) return false;
     sessions_ = std::max(sessions_, source.window.session().counter);
     lost_before_ += source.window.lost();
+    misses_.forget(source.node);
     return true;
   });
 }
@@ -492,17 +511,22 @@ std::vector<std::pair<NodeId, Bytes>> EventIntake::take_control(MonoTime now) {
   auto out = std::exchange(control_, {});
   std::erase_if(watched_, [&](Source* source) {
     resize(*source, now);
+    if (source->loss_repeats > 0 && now >= source->repeat_losses_at) {
+      --source->loss_repeats;
+      source->repeat_losses_at = now + kRepeatLossesEvery;
+      source->window.report();
+    }
     if (const auto state = source->window.collect(now)) {
       Bytes message;
       wire::Writer writer(message);
-      const wire::LossReport& losses = source->losses;
+      const auto losses = source->loss_repeats > 0 ? source->losses : wire::LossReport{};
       writer.array(losses.number > 0 ? 5 : source->pool ? 3 : 2).u64(number(wire::Kind::kLaneState));
       encode(writer, *state);
       if (source->pool || losses.number > 0) writer.boolean(source->pool != nullptr);
       if (losses.number > 0) writer.u64(losses.number).u64(losses.from);
       out.emplace_back(source->node, std::move(message));
     }
-    source->watched = source->window.wake_at() != kNever;
+    source->watched = source->window.wake_at() != kNever || source->loss_repeats > 0;
     return !source->watched;
   });
   return out;
@@ -510,7 +534,8 @@ std::vector<std::pair<NodeId, Bytes>> EventIntake::take_control(MonoTime now) {
 
 MonoTime EventIntake::next_timer() const {
   auto at = std::min(resume_at_, idle_at_);
-  for (const Source* source : watched_) at = std::min(at, source->window.wake_at());
+  for (const Source* source : watched_)
+    at = std::min({at, source->window.wake_at(), source->loss_repeats > 0 ? source->repeat_losses_at : kNever});
   return at;
 }
 

@@ -39,6 +39,7 @@
 #include "core/event/registration/evaluator.h"
 #include "core/event/registration/latest_seen.h"
 #include "core/event/registration/local_registrations.h"
+#include "core/event/registration/misses.h"
 #include "core/event/registration/registration_queue.h"
 #include "core/event/shared_memory.h"
 #include "core/event/slow_watch.h"
@@ -84,6 +85,7 @@ class EventIntake final {
     std::uint64_t offered = 0;  // and evaluated
     std::uint64_t taken = 0;    // that it acts on, and that found a place
     std::uint64_t dropped = 0;  // ... and that found none, or gave way to newer ones
+    std::uint64_t missed = 0;   // never offered, as a tally has shown
     std::optional<std::uint64_t> left{};  // evaluations, if they are counted
   };
 
@@ -104,6 +106,11 @@ class EventIntake final {
   Result<LocalRegistrations::Changed> add(LocalRegistration registration);
   // What waits in its queue is dropped.
   Result<LocalRegistrations::Changed> remove(RegistrationId id);
+  LocalRegistrations::Changed set_paused(RegistrationId id, bool is_paused) {
+    return registrations_.find(id) != nullptr ? registrations_.set_paused(id, is_paused) : std::nullopt;
+  }
+  // The registration needs these events again if they are retained. An empty list means all events.
+  void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost, const NodeId& self);
   // Ends the registration as if its count had run out.
   void drain(RegistrationId id) {
     if (const auto at = takers_.find(id); at != takers_.end() && !at->second.spent) spend(id);
@@ -131,13 +138,13 @@ class EventIntake final {
   void refuse() { refuses_ = true; }
   void on_mark(const NodeId& from, Incarnation life, const wire::LaneMark& mark);
   void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query, MonoTime now,
-                const std::optional<wire::PoolOffer>& offer = {});
+                const std::optional<wire::PoolOffer>& offer = {}, std::uint64_t loss_reports = 0);
   // `memory` must outlive its use. Null: none, and the pools of other nodes are closed.
   void use_shared_memory(SharedMemory* memory);
-  // No member any more. What arrived is still delivered, and its window is kept until it is
+  // Of a former member, what arrived is still delivered, and its window is kept until it is
   // forgotten: a node that was only believed dead, by this one alone perhaps, goes on in it.
-  void remove_member(const NodeId& node);
-  void forget_member(const NodeId& node);  // After remove_member().
+  void set_is_member(const NodeId& node, bool is_member);
+  void forget_member(const NodeId& node);  // For a node that is no member.
   void count_malformed() { ++counts_.malformed; }
 
   // Registrations whose queue was empty and is not: somebody must take() from it.
@@ -174,9 +181,10 @@ class EventIntake final {
   // The lowest `seq` of this node's own events that a registration with `latest` has lost since the
   // last call. Call it before take_control(), which tells the other publishers.
   std::optional<std::uint64_t> take_own_losses(const NodeId& self);
+  Misses& misses() { return misses_; }
   // Messages for the control lane.
   std::vector<std::pair<NodeId, Bytes>> take_control(MonoTime now);
-  bool has_control() const { return !control_.empty() || touched_; }
+  bool has_control() const { return !control_.empty() || touched_ || misses_.has_losses(); }
   MonoTime next_timer() const;
 
   const Counts& counts() const { return counts_; }
@@ -211,7 +219,9 @@ class EventIntake final {
   // A registration's end of the way.
   struct Taker {
     explicit Taker(const LocalRegistration& registration)
-        : evaluator(registration), queue(registration), group(registration.group) {
+        : evaluator(registration), queue(registration), group(registration.group),
+          counts_selected(!evaluator.trivial() && registration.every == Nanos{0} && !registration.by_program &&
+                          !registration.count) {
       use.left = registration.count;
       if (registration.latest) latest.emplace();
     }
@@ -223,6 +233,10 @@ class EventIntake final {
     Use use;
     std::optional<LatestSeen> latest;
     bool spent = false;
+    // Whether it acts on exactly the events that publishers select for it. Otherwise each offered event
+    // counts as an arrival, which can hide a miss but never invents one.
+    bool counts_selected;
+    Arrivals* arrivals = nullptr;  // Invalid once the registration is spent.
   };
   // Those that an event is offered to.
   struct Audience {
@@ -244,6 +258,8 @@ class EventIntake final {
     // How far its time of day is at least ahead of the time here: by pings, and by its requests.
     std::optional<Nanos> clock, clock_by_requests;
     wire::LossReport losses;
+    unsigned loss_repeats = 0;  // The repeats that remain. 0 once the report is acknowledged.
+    MonoTime repeat_losses_at{};
     std::uint64_t lost_bytes = 0;  // The window's count, as of the last report.
     ByteWindowReceiver window;
     wire::BlobAssembler blobs;
@@ -318,6 +334,7 @@ class EventIntake final {
   SharedMemory* shared_memory_ = nullptr;
   LocalRegistrations registrations_;
   std::unordered_map<RegistrationId, Taker> takers_;
+  Misses misses_;
   std::unordered_map<NodeId, std::unique_ptr<Source>> sources_;
   SlowWatch<RegistrationId> slow_;
   SlowWatch<NodeId> missed_;

@@ -43,6 +43,26 @@ void EventIntake::collect_losses(Taker& taker) {
   for (const auto& [publisher, from] : taker.latest->take_missed()) note_loss(publisher, from);
 }
 
+void EventIntake::repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost,
+                                const NodeId& self) {
+  const auto found = takers_.find(id);
+  if (found == takers_.end()) return;
+  auto& latest = found->second.latest;
+  if (!latest) return;
+  for (const LostEvent& event : lost) {
+    const auto source = sources_.find(event.node);
+    const auto own_id =
+        event_id(event.node, source != sources_.end() ? source->second->life : self_, event.seq);
+    if (latest->has(event.topic, own_id)) latest->on_evicted(event.node, event.topic, own_id);
+  }
+  if (!lost.empty()) return collect_losses(found->second);
+  *latest = {};
+  note_loss(self, 0);
+  for (const auto& [node, source] : sources_) {
+    if (source->member) note_loss(node, 0);
+  }
+}
+
 void EventIntake::note_loss(const NodeId& publisher, std::uint64_t from) {
   std::uint64_t& lowest = losses_.try_emplace(publisher, from).first->second;
   lowest = std::min(lowest, from);
@@ -59,9 +79,11 @@ std::optional<std::uint64_t> EventIntake::take_own_losses(const NodeId& self) {
   return own ? std::optional(own.mapped()) : std::nullopt;
 }
 
-// Each state repeats the last report. The sender asks for states until it knows the fate of all its
-// bytes, so it also learns of the frames that were lost.
+// The sender asks for states until it knows the fate of all its bytes, so it also learns of the frames
+// that were lost. A publisher that hears none of the repeats takes this node for dead, and then repeats
+// everything anyway.
 void EventIntake::report_losses() {
+  constexpr unsigned kLossRepeats = 120;
   for (Source* source : watched_) {
     if (std::exchange(source->lost_bytes, source->window.lost()) < source->window.lost())
       note_loss(source->node, 0);
@@ -70,8 +92,10 @@ void EventIntake::report_losses() {
     const auto at = sources_.find(publisher);
     if (at == sources_.end()) continue;
     Source& source = *at->second;
-    source.losses = {source.losses.number + 1, from};
-    source.window.report();
+    source.losses = {source.losses.number + 1,
+                     source.loss_repeats > 0 ? std::min(from, source.losses.from) : from};
+    source.loss_repeats = kLossRepeats;
+    source.repeat_losses_at = {};
     watch(source);
   }
 }

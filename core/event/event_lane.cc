@@ -303,6 +303,12 @@ std::optional<EventWaiting> EventLane::add_next() {
   return sent;
 }
 
+void EventLane::add_message(BytesView message) {
+  Frame& frame = this->frame({}, message.size());
+  message.copy(frame.bytes.data() + frame.end, message.size());
+  added(frame, message.size());
+}
+
 void EventLane::add_mark(const wire::LaneMark& mark) {
   if (!frames_.empty()) close(frames_.back());
   Frame& frame = frames_.emplace_back();

@@ -109,6 +109,8 @@ class EventLane final {
   bool waits() const { return !waiting.empty() || !backlog_.empty(); }
   bool is_unconfirmed() const { return open && (waits() || !window.arrived()); }
 
+  // For a message that is no event. It must fit the window.
+  void add_message(BytesView message);
   // Behind all frames.
   void add_mark(const wire::LaneMark& mark);
 
@@ -139,6 +141,8 @@ class EventLane final {
   std::vector<std::weak_ptr<EventParcel>> latest_page;  // The last events that `latest` gave.
   std::uint64_t latest_end = 0;    // Where the last page that has left ends in the window.
   std::uint64_t loss_reports = 0;  // The last wire::LossReport::number of this session.
+  bool is_tally_due = false;
+  MonoTime tally_at{};  // The earliest time of the next tally.
   bool ready = false;  // in the list of those that have frames
   bool due = false;    // in the list of those that may have mail
   // Events for that node that were dropped, and how many of them it was told of.

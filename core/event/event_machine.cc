@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/event/event_id.h"
 #include "core/event/slow_news.h"
+#include "core/flow/period.h"
 #include "core/topic/system_topics.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
@@ -86,7 +87,7 @@ void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoT
     local_at_ = std::min(local_at_, now + kLocalRetry);
     resume_due_ = true;  // Makes the sending thread read next_timer() again.
   } else if (placed == EventIntake::Placed::kNoRoom) {
-    drop_local(*parcel);
+    drop_local(*parcel, now);
   } else if (placed != EventIntake::Placed::kTaken) {
     ++parcel->dropped;
     ++local_dropped_;
@@ -94,14 +95,26 @@ void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoT
 }
 
 // For an event that found no room although the registrations make progress, so none is blamed.
-void EventMachine::drop_local(EventParcel& parcel) {
+void EventMachine::drop_local(EventParcel& parcel, MonoTime now) {
   ++parcel.dropped;
   ++local_dropped_;
   ++sender_.topics().of(parcel.event.topic).dropped;
   sender_.slow().dropped(self_.node, 1);
-  if (!sender_.retained().holds(parcel.event)) return;
-  own_latest_.on_missed(parcel.event.seq);
+  if (sender_.retained().holds(parcel.event)) own_latest_.on_missed(parcel.event.seq);
+  plan_own_tally(now + kWindowPeriod);
+}
+
+void EventMachine::plan_own_tally(MonoTime at) {
+  own_tally_at_ = std::min(own_tally_at_, at);
   resume_due_ = true;  // Makes the sending thread read next_timer() again.
+}
+
+void EventMachine::take_own_tally(MonoTime now) {
+  if (now < own_tally_at_) return;
+  const auto tally = sender_.router().take_tally(self_.node, local_.size());
+  intake_.misses().on_tally(self_.node, self_.life, tally);
+  const bool is_complete = tally.is_exact && tally.counts.size() < wire::Tally::kMostCounts;
+  own_tally_at_ = is_complete ? kNever : now + kWindowPeriod;
 }
 
 // Events of one topic keep their order. A slow registration delays no other topic.
@@ -132,7 +145,7 @@ void EventMachine::cancel(EventParcel& parcel, MonoTime now) {
       std::erase_if(local_, [&](const Local& local) { return local.parcel.get() == &parcel; });
   if (erased == 0) return;
   --parcel.waiting;
-  drop_local(parcel);
+  drop_local(parcel, now);
 }
 
 void EventMachine::end_waits(MonoTime now) {
@@ -248,8 +261,9 @@ void EventMachine::apply(const LocalRegistrations::Changed& changed) {
   if (!changed) return;
   // The pattern has been parsed already, so the change cannot fail.
   HEADRACE_CHECK(sender_.router().change_interest(self_.node, *changed).has_value());
-  changed->held ? own_latest_.add(changed->interest, sender_.latest_finder())
-                : own_latest_.remove(changed->interest);
+  changed->held && !changed->interest.is_paused
+      ? own_latest_.add(changed->interest, sender_.latest_finder())
+      : own_latest_.remove(changed->interest);
   if (is_system_topic(changed->interest.topic)) {
     HEADRACE_CHECK(system_.change_interest(self_.node, *changed).has_value());
     // Other nodes need to know only whether a registration matches `$sys.job`.
@@ -281,6 +295,13 @@ void EventMachine::remove(RegistrationId id) {
   resume_due_ |= intake_.holds_back() || !local_.empty();
 }
 
+void EventMachine::set_paused(RegistrationId id, bool is_paused, MonoTime now) {
+  apply(intake_.set_paused(id, is_paused));
+  if (is_paused) return;
+  place_latest(now);
+  plan_own_tally(now);
+}
+
 std::optional<EventBatch> EventMachine::next_batch(RegistrationId id, MonoTime now) {
   for (;;) {
     auto batch = intake_.take(id);
@@ -301,6 +322,7 @@ void EventMachine::finish(RegistrationId id, EventBatch batch) {
 Result<void> EventMachine::set_member(const NodeId& node, Incarnation life, BytesView advert,
                                       MonoTime now) {
   cancel_removal(node);
+  intake_.set_is_member(node, true);
   auto set = sender_.set_member(node, life, advert);
   sender_.send_latest(now);
   return set;
@@ -309,13 +331,13 @@ Result<void> EventMachine::set_member(const NodeId& node, Incarnation life, Byte
 void EventMachine::remove_member(const NodeId& node, MonoTime now) {
   cancel_removal(node);
   sender_.remove_member(node, now);
-  intake_.remove_member(node);
+  intake_.set_is_member(node, false);
   requests_.remove_member(node);
 }
 
 void EventMachine::remove_leaving_member(const NodeId& node, MonoTime now) {
   cancel_removal(node);
-  sender_.remove_member(node, now);
+  sender_.remove_member(node, now, /*may_return=*/false);
   leaving_.emplace_back(node, now + kLastFramesWithin);
 }
 
@@ -361,7 +383,8 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
     decode(in, query);
     std::optional<wire::PoolOffer> pool;
     if (fields > 2 && !in.try_nil()) decode(in, pool.emplace());
-    if (in.ok()) intake_.on_query(from, life, query, now.mono, pool);
+    const auto loss_reports = fields > 3 ? in.u64() : 0;
+    if (in.ok()) intake_.on_query(from, life, query, now.mono, pool, loss_reports);
   } else if (kind == number(wire::Kind::kEventGone)) {
     wire::EventGone gone;
     if (decode(in, gone)) sender_.router().gone(from, gone.topic, gone.depth, gone.version);
@@ -418,6 +441,7 @@ void EventMachine::collect(const Now& now) {
   append(output_.control, sender_.take_control());
   append(output_.control, intake_.take_control(now.mono));
   append(output_.sent, sender_.take_over());
+  for (const auto& [id, events] : intake_.misses().take_losses()) output_.losses[id] += events;
   end_waits(now.mono);
   collected_ = true;
 }
@@ -426,6 +450,7 @@ void EventMachine::tick(MonoTime now) {
   sender_.tick(now);
   intake_.resume(now);
   if (now >= local_at_) resume_local(now);
+  take_own_tally(now);
   place_latest(now);
   while (!leaving_.empty() && leaving_.front().second <= now)
     remove_member(NodeId(leaving_.front().first), now);
@@ -435,7 +460,8 @@ void EventMachine::tick(MonoTime now) {
 
 MonoTime EventMachine::next_timer() const {
   auto at = std::min({sender_.next_timer(), intake_.next_timer(), requests_.next_timer(), local_at_,
-                      sender_.slow().next_timer(), intake_.next_slow(), own_latest_.next_timer()});
+                      sender_.slow().next_timer(), intake_.next_slow(), own_latest_.next_timer(),
+                      own_tally_at_});
   if (!leaving_.empty()) at = std::min(at, leaving_.front().second);
   for (const auto& one : waiting_) at = std::min(at, one.deadline);
   return at;

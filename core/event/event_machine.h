@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -58,6 +59,8 @@ class EventMachine final {
     std::optional<Bytes> advert;                     // This node's registrations, if they changed.
     std::vector<std::pair<NodeId, Bytes>> control;   // messages for the control lane
     std::vector<std::shared_ptr<EventParcel>> sent;  // Large events, for the caller to free.
+    // The new drops and misses of the registrations with LocalRegistration::reports_losses.
+    std::map<RegistrationId, std::uint64_t> losses;
   };
 
   // See EventIntake for `watch`. It is not called for a registration until add() returns the ID.
@@ -129,6 +132,13 @@ class EventMachine final {
   // --- Registrations of this node
   Result<RegistrationId> add(LocalRegistration registration, MonoTime now);
   void remove(RegistrationId id);
+  // A paused registration is sent no events and claims none, but its misses are counted. It still
+  // gets the events that arrive for others. It must have no group, and no topic under `$sys`.
+  void set_paused(RegistrationId id, bool is_paused, MonoTime now);
+  // See EventIntake.
+  void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost) {
+    intake_.repeat_latest(id, lost, self_.node);
+  }
   // The next events for the registration's callback, without the requests that nobody waits for any
   // more. Call this until it returns nothing. Only then can the registration become runnable again.
   std::optional<EventBatch> next_batch(RegistrationId id, MonoTime now);
@@ -203,7 +213,7 @@ class EventMachine final {
   static Result<const Offered*> forbidden();
   void place_local(const std::shared_ptr<EventParcel>& parcel, MonoTime now);
   void resume_local(MonoTime now);
-  void drop_local(EventParcel& parcel);
+  void drop_local(EventParcel& parcel, MonoTime now);
   void place_latest(MonoTime now);
   void apply(const LocalRegistrations::Changed& changed);
   void see_to_requests(MonoTime now);
@@ -211,6 +221,8 @@ class EventMachine final {
   void end_waits(MonoTime now);
   void cancel_removal(const NodeId& node);
   void tell_slow(const Now& now);
+  void plan_own_tally(MonoTime at);
+  void take_own_tally(MonoTime now);
 
   Self self_;
   std::uint64_t id_base_;  // The high half of this node's event IDs.
@@ -224,6 +236,7 @@ class EventMachine final {
   Bytes answer_extras_;
   std::deque<Local> local_;     // Events that wait for room in this node's registrations.
   MonoTime local_at_ = kNever;  // when to try again
+  MonoTime own_tally_at_ = kNever;
   std::vector<Waiting> waiting_;
   std::vector<std::pair<NodeId, MonoTime>> leaving_;  // When each is removed, the earliest first.
   std::optional<Error> closed_;

@@ -7,7 +7,8 @@
 // above it the sinks are, as are subscriptions at any level. A pattern stands at
 // the exact level of each topic that it matches, so an event that one matches is delivered there.
 // The depth travels with the event, and each destination offers by it (LocalRegistrations): a node
-// whose registration the publisher does not know yet loses nothing.
+// whose registration the publisher does not know yet loses nothing. Paused interests and those of
+// absent nodes take no part in this. Their events are only counted.
 //
 // Plain state with one owner (the node's event plane). Limits: limits::kRegistrations a member;
 // limits::kConditionBytes of selectors: further ones are left to their own nodes.
@@ -16,7 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -25,6 +26,7 @@
 #include "core/event/registration/registration_advert.h"
 #include "core/event/route.h"
 #include "core/topic/topic_tree.h"
+#include "core/wire/tally.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
 
@@ -41,13 +43,20 @@ class EventRouter final {
   Result<void> change_interest(NodeId node, const InterestChange& change);
   // A member is gone, or begins a new life.
   void remove(NodeId node);
+  // Until its next advert, the node's events are only counted. False if that changes nothing.
+  bool set_absent(NodeId node);
   // `node`, whose advert has that version, offered the event to nobody: it holds none of what made
   // it a destination. Ignored if its advert of that version is known already.
   void gone(NodeId node, std::string_view topic, unsigned depth, std::uint64_t version);
 
   // kInvalid if `topic` is not a valid topic: this is where a publish is checked. No destinations
   // is no error. Costs a walk through the tree: keep the answer as long as changes() is the same.
-  Result<Route> route(std::string_view topic, Scope scope = {}) const;
+  // `counters` gets the counts that each event of the route must raise, which are valid as long.
+  Result<Route> route(std::string_view topic, Scope scope = {}, std::vector<RouteCounter>* counters = nullptr) const;
+  // The node's counts that have changed since its last exact tally. `unsettled` events still wait.
+  wire::Tally take_tally(NodeId node, std::size_t unsettled);
+  void repeat_tally(NodeId node);
+  void reset_tally(NodeId node);
   // Whether a registration with that interest, which the router knows, is offered the events there.
   // `topic` must be valid.
   bool offers(const Interest& interest, std::string_view topic) const;
@@ -63,10 +72,20 @@ class EventRouter final {
     Condition condition;
     std::string group;
     bool aside = false;
+    bool is_evaluated = true;  // Otherwise `condition` holds for more events than the interest wants.
+  };
+  // One interest of one node.
+  struct Held {
+    std::uint64_t id = 0;
+    bool is_routed = true;
+    std::uint64_t events = 0;
+    std::optional<std::uint64_t> told{};
+    std::uint64_t tallied_in = 0;  // The number of the last tally with this count.
   };
   struct Holder {
     NodeId node;
     std::shared_ptr<const Terms> terms;
+    Held* held = nullptr;
   };
   // Who is interested in one topic or pattern.
   struct Standing {
@@ -77,12 +96,14 @@ class EventRouter final {
   };
   struct Known {
     std::uint64_t version = 0;
-    std::set<Interest> interests;
+    std::map<Interest, Held> interests;
+    bool is_absent = false;
   };
 
-  std::size_t delivered(std::string_view topic, Scope scope = {}) const;
+  std::size_t delivered(std::string_view topic, Scope scope = {}, bool with_unrouted = false) const;
   std::shared_ptr<const Terms> terms_of(const Interest& interest);
   void add(NodeId node, Known& known, const TopicPattern& pattern, const Interest& interest);
+  void update(Held& held, const Interest& interest);
   void remove(NodeId node, const Interest& interest);
 
   NodeId self_;
@@ -91,6 +112,7 @@ class EventRouter final {
   std::map<Interest, std::shared_ptr<const Terms>> terms_;  // by interest, without its topic
   std::size_t condition_bytes_ = 0;
   std::uint64_t changes_ = 0;
+  std::uint64_t tallies_ = 0;
 };
 
 }  // namespace headrace

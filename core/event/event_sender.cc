@@ -55,7 +55,7 @@ constexpr Millis kAskEvery{10};  // whether all has arrived
 // Both ends must know the session before an event can leave.
 bool needs_period(const EventLane& lane) {
   return lane.open && (!lane.window.session().exists() || lane.window.period_needed() ||
-                       lane.dropped != lane.told);
+                       lane.dropped != lane.told || lane.is_tally_due);
 }
 
 }  // namespace
@@ -81,7 +81,11 @@ template <typename Add>
 void EventSender::fill(EventLane& lane, Add&& add) {
   const auto before = lane.bytes();
   add();
-  queued_ += lane.bytes() - before;
+  on_filled(lane, before);
+}
+
+void EventSender::on_filled(EventLane& lane, std::size_t bytes_before) {
+  queued_ += lane.bytes() - bytes_before;
   beat_ = true;
   set_ready(lane);
 }
@@ -114,14 +118,15 @@ const EventSender::Aim* EventSender::known_aim(std::string_view topic) {
     key += {' ', static_cast<char>(scope.local), static_cast<char>(scope.delivered)};
     if (const Aim* known = known_aim(key)) return known;
   }
-  auto route = router_.route(topic, scope);
+  std::vector<RouteCounter> tallied;
+  auto route = router_.route(topic, scope, &tallied);
   if (!route) return fail(route.error());
-  Aim aim{route->depth, route->local, {}, nullptr};
+  Aim aim{route->depth, route->local, {}, nullptr, std::move(tallied)};
   for (const auto& node : route->remotes) {
     aim.lanes.push_back(find(node));
     HEADRACE_CHECK(aim.lanes.back() != nullptr);
   }
-  auto bytes = aim.lanes.capacity() * sizeof(EventLane*);
+  auto bytes = aim.lanes.capacity() * sizeof(EventLane*) + aim.tallied.capacity() * sizeof(RouteCounter);
   if (route->selective()) {
     bytes += route->reach(self_.node) * sizeof(Route::Wisher) + sizeof(Route);
     aim.selective = std::make_shared<const Route>(std::move(*route));
@@ -163,7 +168,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   }
 }
 
-[[gnu::noinline]] void EventSender::send_selected(wire::EventMessage& event, const Route& route) {
+[[gnu::noinline]] void EventSender::send_selected(wire::EventMessage& event, const Aim& aim) {
   const auto common = event.extras;
   wire::EventExtras extras;
   if (!common.empty()) decode_extras(common, extras);
@@ -171,7 +176,9 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   const SelectorInput input{event.params,         event.topic, self_hex_,     event.time,
                             event.payload.size(), id,          extras.headers};
   const auto load = [this](const NodeId& node) { return this->load(node); };
-  const auto& chosen = choice_.choose(route, self_.node, input, event.seq, load, extras.verdicts);
+  const auto& chosen = choice_.choose(*aim.selective, self_.node, input, event.seq, load, extras.verdicts);
+  for (const auto& [events, condition] : aim.tallied)
+    *events += condition == RouteCounter::kAlways || choice_.holds(condition);
   offered_.destinations = static_cast<std::uint32_t>(chosen.size());
   offered_.local = false;
   same_.clear();
@@ -216,8 +223,9 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   offered_.without_room.clear();
   offered_.local_extras = event.extras;
   if (aim.selective) {
-    send_selected(event, *aim.selective);
+    send_selected(event, aim);
   } else {
+    for (const RouteCounter& counter : aim.tallied) ++*counter.events;
     send(event, aim.lanes);
   }
   return &offered_;
@@ -372,75 +380,6 @@ bool EventSender::drop_stalled(const EventLane& wanting) {
   return most != nullptr;
 }
 
-EventLane& EventSender::open_lane(const NodeId& node, Incarnation life) {
-  // A lane stays until its node is forgotten: one that was only believed dead goes on with its numbers.
-  if (lanes_.size() >= limits::kMembers) {
-    std::erase_if(lanes_, [](const auto& lane) { return !lane.second->open; });
-  }
-  const wire::FrameHead head{
-      wire::kProtocolVersion, self_.cluster, self_.node, self_.life, node, life};
-  auto lane = std::make_unique<EventLane>(head, spare_);
-  if (const EventLane* earlier = find(node)) lane->events_sent = earlier->events_sent;
-  return *(lanes_[node] = std::move(lane));
-}
-
-void EventSender::close_lane(EventLane& lane) {
-  drop_waiting(lane, Dropped::kAll);
-  queued_ -= lane.bytes();
-  count_lost({}, lane.clear());
-  lane.on_room();
-  lane.latest.on_missed(0);  // If the node returns, it has missed all that was published meanwhile.
-  lane.open = lane.ready = lane.due = false;
-  std::erase(ready_, &lane);
-  std::erase(due_, &lane);
-}
-
-Result<void> EventSender::set_member(const NodeId& node, Incarnation life, BytesView advert) {
-  RegistrationAdvert interests;
-  wire::Reader in(advert);
-  if (!advert.empty()) decode(in, interests);
-  if (!in.ok()) return fail(Code::kProtocol, "the list of registrations cannot be read");
-  if (node == self_.node) return {};  // its own registrations are known first-hand
-  EventLane* lane = find(node);
-  if (lane != nullptr && lane->life() != life) {
-    close_lane(*lane);
-    router_.remove(node);
-    lane = nullptr;
-  }
-  if (lane == nullptr) {
-    if (interests.interests.empty()) return {};
-    lane = &open_lane(node, life);
-  }
-  if (auto set = router_.set_advert(node, interests); !set) return set;
-  lane->latest.follow(interests.interests, latest_finder());
-  if (!lane->latest.is_idle()) owed_latest_.insert(node);
-  lane->open = true;
-  lane->window.on_alive();
-  beat_ = true;
-  set_due(*lane);
-  return {};
-}
-
-void EventSender::remove_member(const NodeId& node, MonoTime now) {
-  router_.remove(node);
-  EventLane* lane = find(node);
-  if (lane == nullptr) return;
-  close_lane(*lane);
-  promote_all(now);
-}
-
-void EventSender::restart(Incarnation life) {
-  for (const auto& [node, lane] : lanes_) {
-    router_.remove(node);
-    close_lane(*lane);
-  }
-  lanes_.clear();
-  aims_.clear();
-  last_aim_ = nullptr;
-  self_.life = life;
-  id_high_ = event_id(self_.node, life, 0).high();
-}
-
 void EventSender::on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,
                            bool pool_mapped) {
   EventLane* lane = find(node);
@@ -458,10 +397,12 @@ void EventSender::on_state(const NodeId& node, const wire::LaneState& state, Mon
     std::erase(ready_, lane);
     lane->loss_reports = 0;
     repeat_latest(*lane, 0);
+    repeat_tally(*lane);
   }
   lane->on_released(now);
   if (lane->gathers()) fill(*lane, [&] { lane->stop_gathering(); });
   if (state.session == lane->window.session()) on_pool_answer(*lane, pool_mapped);
+  send_tally(*lane, now);
   if (room && lane->waits()) promote(*lane, now);
 }
 
@@ -525,9 +466,10 @@ void EventSender::collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>
     Bytes message;
     wire::Writer writer(message);
     const bool offers = lane.offers_pool && !lane.shares && pool_offer_;
-    writer.array(offers ? 3 : 2).u64(number(wire::Kind::kLaneQuery));
+    writer.array(lane.loss_reports > 0 ? 4 : offers ? 3 : 2).u64(number(wire::Kind::kLaneQuery));
     encode(writer, *mail.query);
     if (offers) encode(writer, *pool_offer_);
+    if (lane.loss_reports > 0) (offers ? writer : writer.nil()).u64(lane.loss_reports);
     out.emplace_back(lane.node(), std::move(message));
   }
   if (lane.gathers()) fill(lane, [&] { lane.stop_gathering(); });
@@ -536,6 +478,7 @@ void EventSender::collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>
 
 void EventSender::tick(MonoTime now) {
   send_latest(now);
+  end_absences(now);
   if (now >= period_at_) on_period(now);
   if (beat_ && period_at_ == kNever) period_at_ = now + kWindowPeriod;
   if (waiting_.empty() || now < look_at_) return;
@@ -555,6 +498,8 @@ bool EventSender::all_arrived(MonoTime now) {
   if (ask) asked_at_ = now;
   bool all = true;
   for (const auto& [node, lane] : lanes_) {
+    lane->tally_at = {};
+    if (lane->open && !lane->waits()) send_tally(*lane, now);
     if (!lane->is_unconfirmed()) continue;
     lane->window.wait(now);
     if (lane->window.stalled(now)) continue;
@@ -572,6 +517,7 @@ void EventSender::on_period(MonoTime now) {
   for (const auto& [node, lane] : lanes_) {
     if (!needs_period(*lane)) continue;
     lane->window.on_period();
+    send_tally(*lane, now);
     lane->tell |= lane->dropped != lane->told;  // An offer of the pool may be waiting.
     set_due(*lane);
     beat_ = true;
@@ -581,7 +527,8 @@ void EventSender::on_period(MonoTime now) {
 
 MonoTime EventSender::next_timer() const {
   const auto at =
-      std::min(beat_ && period_at_ == kNever ? MonoTime::min() : period_at_, next_latest_timer());
+      std::min({beat_ && period_at_ == kNever ? MonoTime::min() : period_at_, next_latest_timer(),
+                absent_.empty() ? kNever : absent_.front().until});
   return waiting_.empty() ? at : std::min(at, look_at_);
 }
 

@@ -122,7 +122,8 @@ class EventSender final {
 
   // A member and what it registers. kProtocol if the advert is none: the old one stands.
   Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert);
-  void remove_member(const NodeId& node, MonoTime now);
+  // With `may_return`, the events that the node misses are still counted.
+  void remove_member(const NodeId& node, MonoTime now, bool may_return = true);
   void forget_member(const NodeId& node) { lanes_.erase(node); }  // After remove_member().
   void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,
                 bool pool_mapped = false);
@@ -181,13 +182,19 @@ class EventSender final {
     bool local = false;
     std::vector<EventLane*> lanes;
     std::shared_ptr<const Route> selective;  // if it is decided for each event
+    std::vector<RouteCounter> tallied{};
     mutable TopicCounters::Slot counters{};
+  };
+  struct Absent {
+    NodeId node;
+    Incarnation life = 0;
+    MonoTime until{};
   };
 
   const Aim* known_aim(std::string_view topic);
   Result<const Aim*> new_aim(std::string_view topic, Scope scope);
   void send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes);
-  void send_selected(wire::EventMessage& event, const Route& route);
+  void send_selected(wire::EventMessage& event, const Aim& aim);
   bool sends_reference(EventLane& lane);
   void on_pool_answer(EventLane& lane, bool mapped);
   std::size_t load(const NodeId& node);
@@ -197,6 +204,7 @@ class EventSender final {
   bool has_place(const EventLane& lane, std::size_t cost) const;
   template <typename Add>
   void fill(EventLane& lane, Add&& add);
+  void on_filled(EventLane& lane, std::size_t bytes_before);
   void set_ready(EventLane& lane);
   void set_due(EventLane& lane);
   void line_up(EventLane& lane, EventWaiting event, MonoTime now);
@@ -220,6 +228,11 @@ class EventSender final {
   void send_latest(EventLane& lane, MonoTime now);
   void repeat_latest(EventLane& lane, std::uint64_t from);
   MonoTime next_latest_timer() const;
+  void send_tally(EventLane& lane, MonoTime now);
+  void repeat_tally(EventLane& lane);
+  void begin_absence(const EventLane& lane, MonoTime now);
+  bool end_absence(const NodeId& node, Incarnation life);
+  void end_absences(MonoTime now);
 
   Self self_;
   EventRouter router_;
@@ -247,6 +260,7 @@ class EventSender final {
   std::vector<std::shared_ptr<EventParcel>> over_;
   RetainedEvents retained_;
   std::set<NodeId> owed_latest_;  // Includes each open lane whose LatestFeed is not idle.
+  std::deque<Absent> absent_;     // The oldest first.
   std::uint64_t seq_ = 0;
   std::uint64_t answers_ = 0;  // sent
   std::uint64_t dropped_ = 0;

@@ -1,4 +1,6 @@
 // EventSender: answers to requests, which go to one node.
+#include <algorithm>
+
 #include "core/event/event_sender.h"
 
 namespace headrace {
@@ -25,6 +27,8 @@ void EventSender::meet(const NodeId& node, Incarnation life) {
   EventLane* lane = find(node);
   // A request of an earlier life may arrive after the node has restarted.
   if (lane != nullptr && (life < lane->life() || (life == lane->life() && lane->open))) return;
+  if (std::ranges::any_of(absent_, [&](const Absent& one) { return one.node == node && one.life < life; }))
+    end_absence(node, life);
   if (lane != nullptr && lane->open) {
     close_lane(*lane);
     router_.remove(node);

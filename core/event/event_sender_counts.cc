@@ -8,6 +8,7 @@ namespace headrace {
 void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events) {
   count_lost(topic, events);
   lane.dropped += events;
+  lane.is_tally_due = true;
   slow_.dropped(lane.node(), events);
 }
 

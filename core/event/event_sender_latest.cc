@@ -90,13 +90,17 @@ void EventSender::repeat_latest(EventLane& lane, std::uint64_t from) {
   if (!lane.latest.is_idle()) owed_latest_.insert(lane.node());
 }
 
-// A report that follows a lost report does not say how far the loss goes back.
+// The node repeats a report until a query acknowledges it.
 void EventSender::on_loss_report(const NodeId& node, const wire::Session& session,
                                  const wire::LossReport& report) {
   EventLane* lane = find(node);
-  if (lane == nullptr || session != lane->window.session() || report.number <= lane->loss_reports) return;
-  const bool is_next = report.number == std::exchange(lane->loss_reports, report.number) + 1;
-  repeat_latest(*lane, is_next ? report.from : 0);
+  if (lane == nullptr || !lane->open || session != lane->window.session() || report.number == 0) return;
+  lane->tell = true;
+  set_due(*lane);
+  if (report.number <= lane->loss_reports) return;
+  lane->loss_reports = report.number;
+  repeat_latest(*lane, report.from);
+  repeat_tally(*lane);
 }
 
 MonoTime EventSender::next_latest_timer() const {

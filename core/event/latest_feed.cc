@@ -7,6 +7,7 @@ namespace headrace {
 void LatestFeed::follow(const std::vector<Interest>& all, const Find& find) {
   auto before = std::exchange(interests_, {});
   for (const Interest& interest : all) {
+    if (interest.is_paused) continue;
     if (auto known = before.extract(interest.latest)) {
       interests_.insert(std::move(known));
     } else {

@@ -24,12 +24,29 @@ std::size_t Route::reach(NodeId self) const {
   return nodes.size();
 }
 
+RouteBuilder::Key RouteBuilder::key_of(const Condition& condition) {
+  const auto asks = condition.question ? std::string_view(condition.question->text()) : std::string_view();
+  return {condition.where.text(), asks, condition.phase};
+}
+
 std::uint32_t RouteBuilder::place(const Condition& condition) {
   const auto next = static_cast<std::uint32_t>(route_.conditions.size());
-  const auto asks = condition.question ? std::string_view(condition.question->text()) : std::string_view();
-  const auto [at, is_new] = places_.try_emplace({condition.where.text(), asks, condition.phase}, next);
+  const auto [at, is_new] = places_.try_emplace(key_of(condition), next);
   if (is_new) route_.conditions.push_back(condition);
   return at->second;
+}
+
+std::vector<RouteCounter> RouteBuilder::place_counters() {
+  std::vector<RouteCounter> counters;
+  const auto most = route_.conditions.size() + limits::kConditionsPerNode;
+  for (const auto& [events, condition] : counted_) {
+    if (condition->always()) {
+      counters.push_back({events});
+    } else if (places_.contains(key_of(*condition)) || (!condition->question && route_.conditions.size() < most)) {
+      counters.push_back({events, place(*condition)});
+    }
+  }
+  return counters;
 }
 
 // What all offers to one node in one group come to.
@@ -44,7 +61,7 @@ Route::Wisher RouteBuilder::wisher(std::vector<Offer>::const_iterator begin,
   return wisher;
 }
 
-Route RouteBuilder::build() {
+Route RouteBuilder::build(std::vector<RouteCounter>* counters) {
   for (const auto& offer : offers_) {
     if (offer.condition->question) place(*offer.condition);  // also for a node that gets each event
   }
@@ -69,6 +86,7 @@ Route RouteBuilder::build() {
       route_.remotes.push_back(wisher.node);
     }
   }
+  if (counters != nullptr) *counters = place_counters();
   return std::move(route_);
 }
 

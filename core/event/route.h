@@ -68,6 +68,13 @@ struct Route {
   bool operator==(const Route&) const = default;
 };
 
+// Counts the events of a topic for one interest.
+struct RouteCounter {
+  static constexpr std::uint32_t kAlways = UINT32_MAX;
+  std::uint64_t* events = nullptr;
+  std::uint32_t condition = kAlways;  // A place in Route::conditions.
+};
+
 // Puts a route together from those that are offered the events of its topic.
 class RouteBuilder final {
  public:
@@ -77,7 +84,10 @@ class RouteBuilder final {
   void add(NodeId node, const Condition& condition, const std::string& group) {
     offers_.push_back({node, &condition, &group});
   }
-  Route build();
+  // The route gets the condition too. The events are not counted if the route would need a further
+  // named filter, or more than limits::kConditionsPerNode further conditions.
+  void count(std::uint64_t& events, const Condition& condition) { counted_.emplace_back(&events, &condition); }
+  Route build(std::vector<RouteCounter>* counters = nullptr);
 
  private:
   struct Offer {
@@ -88,12 +98,16 @@ class RouteBuilder final {
 
   Route::Wisher wisher(std::vector<Offer>::const_iterator begin,
                        std::vector<Offer>::const_iterator end);
+  using Key = std::tuple<std::string_view, std::string_view, bool>;
+  static Key key_of(const Condition& condition);
   std::uint32_t place(const Condition& condition);
+  std::vector<RouteCounter> place_counters();
 
   NodeId self_;
   Route route_;
   std::vector<Offer> offers_;
-  std::map<std::tuple<std::string_view, std::string_view, bool>, std::uint32_t> places_;  // of conditions
+  std::vector<std::pair<std::uint64_t*, const Condition*>> counted_;
+  std::map<Key, std::uint32_t> places_;  // of conditions
 };
 
 }  // namespace headrace

@@ -101,6 +101,7 @@ class Peer final : private NodePort {
   void hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row);
 
   void client_event(std::uint64_t subscription, const wire::ClientEventMessage& event);
+  void client_lost(std::uint64_t subscription, std::uint64_t events) { router_.subscriptions().count_lost(subscription, events); }
   void warn_client(std::uint64_t subscription, std::string_view text) { router_.subscriptions().warn(subscription, text); }
   // What became of a ClientPublish or a ServeCall. `rows` go to the store with this turn; the client hears of it once
   // they are on disk.

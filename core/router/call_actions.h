@@ -20,7 +20,7 @@ struct AnswerCall {
 };
 
 // A client subscribes. Register the subscription like one of the program's own, and pass its events
-// to Peer::client_event().
+// to Peer::client_event(), and its losses to Peer::client_lost().
 struct ClientSubscribe {
   std::uint64_t subscription = 0;  // The Peer's number for the subscription.
   Wanted wanted;                   // Has been validated.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/timers/calls.h"
+#include "core/base/timers/events.h"
 #include "core/base/words.h"
 #include "core/event/registration/registration.h"
 #include "core/router/call_actions.h"
@@ -13,6 +14,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "headrace/limits/shares.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 
@@ -44,41 +46,96 @@ Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, std::string
   Client& client = clients_.at(routing_id);
   client.heard = turn_.mono;
   next_client_check_ = std::min(next_client_check_, turn_.mono + timers::kClientSilence);
-  if (client.subscriptions.contains(call.subscription)) return {};
+  if (!client.subscriptions.contains(call.subscription)) {
+    const auto number = add(client, call);
+    if (!number) return fail(number.error());
+    client.subscriptions[call.subscription] = *number;
+    subscriptions_.at(*number).client = routing_id;
+  }
+  const auto number = client.subscriptions.at(call.subscription);
+  if (auto& repeats = subscriptions_.at(number).repeats; call.repeats > repeats) {
+    repeats = call.repeats;
+    turn_.act(ClientChange{number, ClientChange::What::kRepeatLatest});
+  }
+  return {};
+}
+
+// Returns our number of a subscription that has no client yet.
+Result<std::uint64_t> ClientSubscriptions::add(const Client& client, call::Subscribe& call) {
   if (client.subscriptions.size() >= limits::kClientSubscriptions) {
     return fail(Code::kFull, std::to_string(limits::kClientSubscriptions) +
                                  " registrations of this client are active, which is the limit: "
                                  "remove some, or use a wildcard pattern");
   }
-  constexpr std::string_view kRemedy = "remove some, or use a wildcard pattern";
-  const auto bytes = call::to_bytes(call).size();
-  auto room = subscription_shares_.check(client.holder, 1, kRemedy);
-  if (room) room = byte_shares_.check(client.holder, bytes, kRemedy);
-  if (!room) return room;
+  const Wanted& wanted = call.wanted;
+  const bool can_pause = wanted.group.empty() && !wanted.count && !is_system_topic(wanted.topic);
+  const Token token{client.holder, can_pause ? call.token : 0,
+                    call::to_bytes(call::Subscribe{0, wanted})};
+  if (const auto known = by_token_.find(token); known != by_token_.end()) {
+    const auto number = known->second;
+    Subscription& subscription = subscriptions_.at(number);
+    if (subscription.client.empty()) turn_.act(ClientChange{number, ClientChange::What::kResume});
+    take_from_client(number);
+    subscription.theirs = call.subscription;
+    return number;
+  }
+  const auto bytes = token.wanted.size();
+  if (auto room = make_room(client.holder, bytes); !room) return fail(room.error());
   subscription_shares_.take(client.holder, 1);
   byte_shares_.take(client.holder, bytes);
   const auto number = ++last_subscription_;
-  client.subscriptions[call.subscription] = {number, bytes};
-  subscriptions_[number] = {routing_id, call.subscription};
+  subscriptions_[number] = {{}, call.subscription, token, call.events, call.repeats};
+  if (token.number != 0) by_token_[token] = number;
   turn_.act(box(ClientSubscribe{number, std::move(call.wanted)}));
-  return {};
+  return number;
 }
 
-void ClientSubscriptions::end(const Client& client, const Subscription& subscription) {
-  subscription_shares_.release(client.holder, 1);
-  byte_shares_.release(client.holder, subscription.bytes);
-  subscriptions_.erase(subscription.number);
-  turn_.act(ClientUnsubscribe{subscription.number});
+// A holder's paused subscriptions give way to its new subscription.
+Result<void> ClientSubscriptions::make_room(const std::string& holder, std::size_t bytes) {
+  constexpr std::string_view kRemedy = "remove some, or use a wildcard pattern";
+  const auto check = [&] {
+    return subscription_shares_.check(holder, 1, kRemedy).and_then([&] {
+      return byte_shares_.check(holder, bytes, kRemedy);
+    });
+  };
+  for (auto next = paused_.begin(); next != paused_.end() && !check();) {
+    const auto number = next++->second;
+    if (subscriptions_.at(number).token.holder == holder) end(number);
+  }
+  return check();
+}
+
+void ClientSubscriptions::take_from_client(std::uint64_t number) {
+  Subscription& subscription = subscriptions_.at(number);
+  paused_.erase({std::exchange(subscription.ends_at, kNever), number});
+  const auto client = clients_.find(std::exchange(subscription.client, {}));
+  if (client != clients_.end()) client->second.subscriptions.erase(subscription.theirs);
+}
+
+void ClientSubscriptions::pause(std::uint64_t number) {
+  take_from_client(number);
+  const auto ends_at = subscriptions_.at(number).ends_at = turn_.mono + timers::kMissesCountedFor;
+  paused_.emplace(ends_at, number);
+  turn_.act(ClientChange{number, ClientChange::What::kPause});
+  if (paused_.size() > limits::kAbsentSubscribers) end(paused_.begin()->second);
+}
+
+void ClientSubscriptions::end(std::uint64_t number) {
+  take_from_client(number);
+  const auto ended = subscriptions_.extract(number);
+  const Subscription& subscription = ended.mapped();
+  subscription_shares_.release(subscription.token.holder, 1);
+  byte_shares_.release(subscription.token.holder, subscription.token.wanted.size());
+  by_token_.erase(subscription.token);
+  turn_.act(ClientUnsubscribe{number});
 }
 
 void ClientSubscriptions::unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call) {
   const auto client = clients_.find(routing_id);
   if (client == clients_.end()) return;
-  auto& subscriptions = client->second.subscriptions;
-  if (const auto at = subscriptions.find(call.subscription); at != subscriptions.end()) {
-    end(client->second, at->second);
-    subscriptions.erase(at);
-  }
+  const auto& subscriptions = client->second.subscriptions;
+  if (const auto at = subscriptions.find(call.subscription); at != subscriptions.end())
+    end(at->second);
 }
 
 void ClientSubscriptions::heard(const Bytes& routing_id) {
@@ -87,12 +144,14 @@ void ClientSubscriptions::heard(const Bytes& routing_id) {
 }
 
 void ClientSubscriptions::compare(const Bytes& routing_id, const wire::ClientAlive& alive) {
-  const Client unknown;
-  const auto at = clients_.find(routing_id);
-  const auto& subscriptions = (at != clients_.end() ? at->second : unknown).subscriptions;
-  if (wire::digest_of_subscriptions(subscriptions) == alive.subscriptions) return;
   wire::KnownSubscriptions known;
-  for (const auto& [theirs, ours] : subscriptions) known.numbers.push_back(theirs);
+  if (const auto client = clients_.find(routing_id); client != clients_.end()) {
+    for (const auto& [theirs, ours] : client->second.subscriptions) {
+      const Subscription& subscription = subscriptions_.at(ours);
+      known.all.push_back({theirs, subscription.events, subscription.repeats});
+    }
+  }
+  if (known.digest() == alive.subscriptions) return;
   Bytes message;
   encode(message, known);
   turn_.act(SendClient{routing_id, std::move(message)});
@@ -102,7 +161,8 @@ void ClientSubscriptions::on_client_gone(const Bytes& routing_id) {
   payloads_.forget(routing_id);
   const auto at = clients_.find(routing_id);
   if (at == clients_.end()) return;
-  for (const auto& [theirs, ours] : at->second.subscriptions) end(at->second, ours);
+  for (const auto& [theirs, ours] : std::exchange(at->second.subscriptions, {}))
+    subscriptions_.at(ours).token.number != 0 ? pause(ours) : end(ours);
   client_shares_.release(at->second.holder, 1);
   clients_.erase(at);
 }
@@ -110,15 +170,16 @@ void ClientSubscriptions::on_client_gone(const Bytes& routing_id) {
 void ClientSubscriptions::send(std::uint64_t subscription, const wire::ClientEventMessage& event) {
   const auto at = subscriptions_.find(subscription);
   if (at == subscriptions_.end()) return;
-  const auto& [client, theirs] = at->second;
+  ++at->second.events;
+  const Bytes& client = at->second.client;
+  if (client.empty()) return;
   wire::ClientEventMessage copy = event;
-  copy.subscription = theirs;
+  copy.subscription = at->second.theirs;
   if (copy.payload.inlined.size() > limits::kChunkBytes) {
     copy.payload.blob = turn_.next_blob();
-    wire::cut_blob(copy.payload.blob, copy.payload.inlined, limits::kChunkBytes,
-                   [&, to = client](Bytes piece) {
-                     turn_.act(SendClient{to, std::move(piece)});
-                   });
+    wire::cut_blob(copy.payload.blob, copy.payload.inlined, limits::kChunkBytes, [&](Bytes piece) {
+      turn_.act(SendClient{client, std::move(piece)});
+    });
     copy.payload.inlined = {};
   }
   Bytes message;
@@ -126,16 +187,26 @@ void ClientSubscriptions::send(std::uint64_t subscription, const wire::ClientEve
   turn_.act(SendClient{client, std::move(message)});
 }
 
+void ClientSubscriptions::count_lost(std::uint64_t subscription, std::uint64_t events) {
+  if (const auto at = subscriptions_.find(subscription); at != subscriptions_.end())
+    at->second.events += events;
+}
+
 void ClientSubscriptions::warn(std::uint64_t subscription, std::string_view text) {
   const auto at = subscriptions_.find(subscription);
-  if (at == subscriptions_.end()) return;
-  const auto& [client, theirs] = at->second;
+  if (at == subscriptions_.end() || at->second.client.empty()) return;
   Bytes message;
-  encode(message, wire::ClientWarning{theirs, fit_text(text, limits::kErrorBytes)});
-  turn_.act(SendClient{client, std::move(message)});
+  encode(message, wire::ClientWarning{at->second.theirs, fit_text(text, limits::kErrorBytes)});
+  turn_.act(SendClient{at->second.client, std::move(message)});
+}
+
+MonoTime ClientSubscriptions::next_timer() const {
+  return paused_.empty() ? next_client_check_
+                         : std::min(next_client_check_, paused_.begin()->first);
 }
 
 void ClientSubscriptions::drop_silent_clients() {
+  while (!paused_.empty() && paused_.begin()->first <= turn_.mono) end(paused_.begin()->second);
   if (next_client_check_ > turn_.mono) return;
   next_client_check_ = kNever;
   for (auto at = clients_.begin(); at != clients_.end();) {

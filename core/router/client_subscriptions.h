@@ -2,12 +2,15 @@
 //
 // The registrations themselves live in the event plane, which this class instructs by actions. A
 // client that has been silent for ten seconds loses its subscriptions, and learns that when it
-// is heard again. A limited credential has a share of the clients and of the subscriptions.
+// is heard again. Most of those subscriptions are *paused* for a while, so that the client can
+// continue them and learn how many events it has missed. A limited credential has a share of the
+// clients and of the subscriptions.
 //
 // Owned by the CallRouter. One thread.
 #pragma once
 
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include "core/base/shares.h"
@@ -28,37 +31,54 @@ class ClientSubscriptions final {
   void unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call);
   // `subscription` is the number that ClientSubscribe has given.
   void send(std::uint64_t subscription, const wire::ClientEventMessage& event);
+  void count_lost(std::uint64_t subscription, std::uint64_t events);
   void warn(std::uint64_t subscription, std::string_view text);
 
   void heard(const Bytes& routing_id);
-  // Tells the client which of its subscriptions this node has, unless both agree.
+  // Tells the client how its subscriptions stand at this node, unless both agree.
   void compare(const Bytes& routing_id, const wire::ClientAlive& alive);
   void on_client_gone(const Bytes& routing_id);
   void drop_silent_clients();
-  MonoTime next_timer() const { return next_client_check_; }
-  std::size_t size() const { return subscriptions_.size(); }
+  MonoTime next_timer() const;
+  std::size_t size() const { return subscriptions_.size() - paused_.size(); }
 
   void invariants() const;
 
  private:
+  // The call is authorized by what it asks for, so it can continue only an equal subscription.
+  struct Token {
+    std::string holder;
+    std::uint64_t number = 0;  // 0: the subscription cannot be continued.
+    Bytes wanted;              // Encoded.
+    auto operator<=>(const Token&) const = default;
+  };
   struct Subscription {
-    std::uint64_t number = 0;  // Ours.
-    std::size_t bytes = 0;
+    Bytes client;  // Its routing ID. Empty while the subscription is paused.
+    std::uint64_t theirs = 0;
+    Token token;
+    std::uint64_t events = 0;  // See wire::KnownSubscriptions.
+    std::uint64_t repeats = 0;
+    MonoTime ends_at = kNever;
   };
   struct Client {
     MonoTime heard{};
-    std::string holder{};                                   // See Shares.
-    std::map<std::uint64_t, Subscription> subscriptions{};  // By the client's number.
+    std::string holder{};                                    // See Shares.
+    std::map<std::uint64_t, std::uint64_t> subscriptions{};  // From its numbers to ours.
   };
 
   Result<void> admit(const Bytes& routing_id, std::string_view holder);
-  void end(const Client& client, const Subscription& subscription);
+  Result<std::uint64_t> add(const Client& client, call::Subscribe& call);
+  Result<void> make_room(const std::string& holder, std::size_t bytes);
+  void take_from_client(std::uint64_t number);
+  void pause(std::uint64_t number);
+  void end(std::uint64_t number);
 
   Turn& turn_;
   LargePayloads& payloads_;
   std::map<Bytes, Client> clients_;
-  // From our number to the client and the client's number.
-  std::unordered_map<std::uint64_t, std::pair<Bytes, std::uint64_t>> subscriptions_;
+  std::unordered_map<std::uint64_t, Subscription> subscriptions_;  // By our number.
+  std::map<Token, std::uint64_t> by_token_;
+  std::set<std::pair<MonoTime, std::uint64_t>> paused_;  // By their ends.
   Shares client_shares_;
   Shares subscription_shares_;
   Shares byte_shares_;

@@ -46,12 +46,13 @@ void ClientSubscriptions::invariants() const {
   for (const auto& [routing_id, client] : clients_) {
     count += client.subscriptions.size();
     for (const auto& [theirs, ours] : client.subscriptions) {
-      const auto at = subscriptions_.find(ours.number);
-      HEADRACE_INVARIANT(at != subscriptions_.end() && at->second == std::pair(routing_id, theirs),
+      const auto at = subscriptions_.find(ours);
+      HEADRACE_INVARIANT(at != subscriptions_.end() && at->second.client == routing_id &&
+                             at->second.theirs == theirs,
                          "The events of a subscription go to the client that made it.");
     }
   }
-  HEADRACE_INVARIANT(count == subscriptions_.size(), "Each subscription belongs to a client.");
+  HEADRACE_INVARIANT(count == size(), "Each subscription belongs to a client, or is paused.");
   HEADRACE_INVARIANT(clients_.empty() || next_client_check_ != kNever,
                      "A timer watches the clients for silence.");
 }

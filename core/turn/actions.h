@@ -143,6 +143,11 @@ struct ServeCall;
 template <typename Large>
 using Boxed = std::shared_ptr<Large>;
 using CallNumber = std::uint64_t;
+struct ClientChange {
+  enum class What : std::uint8_t { kPause, kResume, kRepeatLatest };  // See EventMachine.
+  std::uint64_t subscription = 0;
+  What what = What::kPause;
+};
 struct ClientUnsubscribe {
   std::uint64_t subscription = 0;
 };
@@ -165,7 +170,7 @@ using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, Star
                             WaitRefused, SystemEvent, HandleRows, DurableEnded, Boxed<AnswerCall>,
                             Boxed<ClientSubscribe>, ClientUnsubscribe, Boxed<ClientPublish>, Boxed<ServeCall>,
                             MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, NodeRefused, Note,
-                            PingEnded>;
+                            PingEnded, ClientChange>;
 
 struct TurnOutput {
   std::vector<Commit> commits;

@@ -30,15 +30,26 @@ bool decode(Reader& in, ClientAlive& alive) {
   return in.ok();
 }
 
+std::uint64_t KnownSubscriptions::digest() const {
+  constexpr std::uint64_t kOddFactor = 0x9E37'79B9'7F4A'7C15;
+  std::uint64_t digest = 0;
+  for (const auto& [number, events, repeats] : all) {
+    for (const auto part : {number, events, repeats}) digest = (digest + part + 1) * kOddFactor;
+  }
+  return digest;
+}
+
 void encode(Bytes& bytes, const KnownSubscriptions& known) {
   Writer out(bytes);
-  out.array(2).u64(number(Kind::kKnownSubscriptions)).array(known.numbers.size());
-  for (const auto subscription : known.numbers) out.u64(subscription);
+  out.array(2).u64(number(Kind::kKnownSubscriptions)).array(known.all.size());
+  for (const auto& one : known.all) out.array(3).u64(one.number).u64(one.events).u64(one.repeats);
 }
 
 bool decode(Reader& in, KnownSubscriptions& known) {
-  for (auto left = in.array(limits::kClientSubscriptions); left > 0 && in.ok(); --left)
-    known.numbers.push_back(in.u64());
+  for (auto left = in.array(limits::kClientSubscriptions); left > 0 && in.ok(); --left) {
+    if (in.array(3) != 3) in.fail();
+    known.all.push_back({in.u64(), in.u64(), in.u64()});
+  }
   return in.ok();
 }
 

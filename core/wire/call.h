@@ -18,21 +18,20 @@ namespace headrace::wire {
 
 // A client that has subscriptions or waits says this each second.
 struct ClientAlive {
-  std::uint64_t subscriptions = 0;  // Their digest_of_subscriptions().
+  std::uint64_t subscriptions = 0;  // Their KnownSubscriptions::digest().
 };
 
 // Answers a ClientAlive whose digest differs from that of the client's subscriptions at the node.
 struct KnownSubscriptions {
-  std::vector<std::uint64_t> numbers;  // Ascending.
-};
+  struct One {
+    std::uint64_t number = 0;
+    std::uint64_t events = 0;   // The events that the node has sent before this message, or has lost.
+    std::uint64_t repeats = 0;  // As in call::Subscribe.
+  };
+  std::vector<One> all;  // By ascending number.
 
-// For a map whose keys are the client's numbers of its subscriptions. 0 if the map is empty.
-std::uint64_t digest_of_subscriptions(const auto& by_number) {
-  constexpr std::uint64_t kOddFactor = 0x9E37'79B9'7F4A'7C15;
-  std::uint64_t digest = 0;
-  for (const auto& [number, subscription] : by_number) digest = (digest + number + 1) * kOddFactor;
-  return digest;
-}
+  std::uint64_t digest() const;  // 0 without subscriptions.
+};
 
 struct CancelCall {
   std::uint64_t call = 0;

@@ -79,6 +79,7 @@ enum class Kind : std::uint8_t {
   kEventFrame = 75, // data: a frame of kEvent messages, and its place in the lane's window
   kNextEvent = 76,  // Inside kEventFrame: an event with the topic of the previous event.
   kPadding = 77,    // Inside kEventFrame: aligns the next payload. Receivers skip it.
+  kTally = 78,      // Inside kEventFrame: core/wire/tally.h
 
   // Calls, whose kinds stand with them in core/call/*_calls.h: 91 to 98, 101 to 119, 124 to 198.
   kAnswer = 90,

@@ -152,10 +152,10 @@ struct LaneState {
   bool operator==(const LaneState&) const = default;
 };
 
-// Accompanies a LaneState once the subscriber node has lost events that it may need as last values.
+// Accompanies a LaneState after the subscriber node has lost events, until a LaneQuery acknowledges it.
 struct LossReport {
   std::uint64_t number = 0;  // Counts the reports. 0: nothing was lost.
-  std::uint64_t from = 0;    // The lowest `seq` that may have been lost since the previous report.
+  std::uint64_t from = 0;    // The lowest `seq` that may have been lost since the last acknowledgement.
 };
 
 void encode(Writer& out, const WindowId& id);

@@ -50,7 +50,7 @@ SessionOptions session_options(const Dialing& dialing) {
   for (const auto& node : dialing.nodes) endpoints.push_back(node.text());
   return {std::move(endpoints), dialing.cluster, dialing.owner, user_at_host(),
           std::min(dialing.timeout, kLongestTimeout),
-          JobId::from_halves(random_number(), first_job_number())};
+          JobId::from_halves(random_number(), first_job_number()), random_number()};
 }
 
 }  // namespace
@@ -230,13 +230,22 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
     warn(warning->code, warning->text);
   auto queue =
       std::make_shared<EventQueue>(wanted.overflow, wanted.queue.value_or(0));
+  if (wanted.latest) {
+    queue->watch_losses([weak = weak_from_this(), number](const std::vector<LostEvent>& lost) {
+      const auto self = weak.lock();
+      if (!self) return;
+      const std::lock_guard lock(self->mutex_);
+      self->session_.on_lost(number, lost);
+    });
+  }
+  call::Subscribe call;
   {
     const std::lock_guard lock(mutex_);
-    session_.remember_subscription(number, wanted);
     queues_.emplace(number, queue);
     if (wanted.count) events_left_[number] = *wanted.count;
+    call = session_.remember_subscription(number, std::move(wanted));
   }
-  const auto answer = ask(call::Subscribe{number, std::move(wanted)}, deadline);
+  const auto answer = ask(std::move(call), deadline);
   if (answer) return queue;
   unsubscribe(number);
   return fail(answer.error());

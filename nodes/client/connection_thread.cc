@@ -155,6 +155,9 @@ void Connection::on_end() {
 void Connection::carry_out() {
   for (Actions::Event& event : actions_.events) deliver(event);
   actions_.events.clear();
+  for (const auto& [subscription, events] : std::exchange(actions_.missed, {})) {
+    if (const auto queue = queue_of(subscription)) queue->drop(events);
+  }
   for (const auto& text : std::exchange(actions_.warnings, {}))
     warn(LogCode::warning("event.client_evaluator_failed"), text);
   const auto move_to = std::exchange(actions_.move_to, std::nullopt);

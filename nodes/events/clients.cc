@@ -92,8 +92,17 @@ Clients::~Clients() {
 }
 
 Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
-  const auto deliver = [inner = inner_, subscription = wanted.subscription](const Event& event) {
-    if (event.local || inner->under_way.load() > limits::kLinkBytes) return;
+  // Losses that follow each other closely share one task.
+  const auto lose = [inner = inner_, subscription = wanted.subscription,
+                     unreported = std::make_shared<std::atomic<std::uint64_t>>(0)](std::uint64_t events) {
+    if (unreported->fetch_add(events) > 0) return;
+    inner->post([inner, subscription, unreported] {
+      inner->with_peer([&](Peer& peer) { peer.client_lost(subscription, unreported->exchange(0)); });
+    });
+  };
+  const auto deliver = [inner = inner_, subscription = wanted.subscription, lose](const Event& event) {
+    if (event.local) return;
+    if (inner->under_way.load() > limits::kLinkBytes) return lose(1);
     auto shared = std::make_shared<Copy>(copy(subscription, event));
     inner->under_way += shared->bytes();
     inner->before_post();
@@ -109,10 +118,17 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
       inner->with_peer([&](Peer& peer) { peer.warn_client(subscription, text); });
     });
   };
-  const auto added = plane_.add_registration(wanted.wanted, deliver, {}, {}, warn);
+  const auto added = plane_.add_registration(wanted.wanted, deliver, {}, {}, warn, lose);
   if (!added) return fail(added.error());
   registrations_.emplace(wanted.subscription, *added);
   return {};
+}
+
+void Clients::change(const ClientChange& change) {
+  const auto found = registrations_.find(change.subscription);
+  if (found == registrations_.end()) return;
+  if (change.what == ClientChange::What::kRepeatLatest) return plane_.repeat_latest(found->second, {});
+  plane_.set_paused(found->second, change.what == ClientChange::What::kPause);
 }
 
 // A callback that runs at this moment may still post its event, which the Peer then ignores.

@@ -31,6 +31,7 @@ class Clients final {
 
   // kInvalid, kFull: the client hears nothing then.
   Result<void> subscribe(const ClientSubscribe& wanted);
+  void change(const ClientChange& change);  // Pauses or resumes, or repeats the retained events.
   void unsubscribe(const ClientUnsubscribe& unwanted);
   void publish(ClientPublish& wanted);
 

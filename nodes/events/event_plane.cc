@@ -70,6 +70,11 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   for (const auto id : output.ended) {
     if (auto at = runners_.extract(id)) hooks_.part_with(std::move(at.mapped()));
   }
+  std::vector<std::pair<OnLoss, std::uint64_t>> losses;
+  for (const auto& [id, events] : output.losses) {
+    if (const auto at = runners_.find(id); at != runners_.end())
+      losses.emplace_back(at->second->on_loss, events);
+  }
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);
   tell_changes();
   const bool wake = must_wake();
@@ -78,6 +83,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   if (wake) hooks_.wake();
   for (auto& one : output.publishes) one.done(std::move(one.published));
   for (auto& one : output.requests) one.done(std::move(one.answers));
+  for (const auto& [on_loss, events] : losses) on_loss(events);
   if (output.advert) hooks_.registrations_changed(std::move(*output.advert));
   for (auto& [node, message] : output.control) hooks_.send_control(node, std::move(message));
 }

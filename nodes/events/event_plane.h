@@ -93,6 +93,7 @@ class EventPlane final : public EventPort {
  public:
   using Callback = std::function<void(const Event&)>;
   using Evaluate = std::function<bool(const Event&)>;
+  using OnLoss = std::function<void(std::uint64_t events)>;  // Called on the loop. See EventMachine::Output.
   using Done = std::function<void(Result<Published>)>;
   // Takes the frame if there is room for it; else leaves it alone and returns false.
   using Emit = std::function<bool(const NodeId&, Bytes& frame)>;
@@ -141,7 +142,10 @@ class EventPlane final : public EventPort {
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
                                           Evaluate evaluate = {},
                                           std::shared_ptr<EventQueue> buffer = {},
-                                          Evaluators::Warn warn = {});
+                                          Evaluators::Warn warn = {}, OnLoss on_loss = {});
+  // See EventMachine.
+  void set_paused(RegistrationId id, bool is_paused);
+  void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost);
   // For a registration with a buffer. See Feeder.
   void resume(RegistrationId id) { hooks_.schedule(id); }
   void drain(RegistrationId id);
@@ -227,6 +231,9 @@ class EventPlane final : public EventPort {
         : callback(std::move(function)), evaluate(std::move(evaluator)), question(std::move(asks)), phase(wanted_phase),
           buffer(std::move(filled)) {}
 
+    void act(const Event& event, std::optional<bool> verdict = {});
+
+    OnLoss on_loss HEADRACE_GUARDED_BY(&EventPlane::mutex_){};
     const Callback callback;
     const Evaluate evaluate;  // may be empty
     const NamedFilter::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`
@@ -303,7 +310,6 @@ class EventPlane final : public EventPort {
                                        const std::shared_ptr<Replier>& replier);
   void run_plain(Runner& runner, const Event& event);
   void count(Runner& runner, const Event& event, const Failure& failure);
-  static void act(Runner& runner, const Event& event, std::optional<bool> verdict = {});
 
   const EventPlaneConfig config_;
   const EventPlaneHooks hooks_;

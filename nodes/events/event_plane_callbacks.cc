@@ -44,12 +44,13 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
                                                     Evaluate evaluate,
                                                     std::shared_ptr<EventQueue> buffer,
-                                                    Evaluators::Warn warn) {
+                                                    Evaluators::Warn warn, OnLoss on_loss) {
   auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
   // A client, which passes `warn`, has warned its own user.
   if (auto warning = warn ? std::nullopt : foreign_syntax_warning(wanted.topic))
     hooks_.note(warning->code, std::move(warning->text));
+  registration->reports_losses = on_loss != nullptr;
   auto question = registration->question;
   // A buffer without backpressure drops events itself, so its subscription does the warning.
   const bool warns_of_drops = has_default_buffer(wanted.overflow, wanted.queue.has_value()) &&
@@ -63,9 +64,24 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
       *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase,
                                     std::move(buffer)));
   runners_.at(*id)->warns_of_drops = warns_of_drops;
+  runners_.at(*id)->on_loss = std::move(on_loss);
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
+}
+
+void EventPlane::set_paused(RegistrationId id, bool is_paused) {
+  Lock lock(mutex_);
+  if (closed_) return;
+  machine_.set_paused(id, is_paused, hooks_.mono());
+  leave(lock);
+}
+
+void EventPlane::repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost) {
+  Lock lock(mutex_);
+  if (closed_) return;
+  machine_.repeat_latest(id, lost);
+  leave(lock);
 }
 
 void EventPlane::drain(RegistrationId id) {
@@ -80,7 +96,7 @@ void EventPlane::drain(RegistrationId id) {
 
 void EventPlane::pass_drops(RegistrationId id, const Runner& runner) const {
   const auto* use = runner.buffer ? machine_.intake().use(id) : nullptr;
-  if (use != nullptr) runner.buffer->set_feeder_drops(use->dropped);
+  if (use != nullptr) runner.buffer->set_feeder_drops(use->dropped, use->missed);
 }
 
 std::optional<Note> EventPlane::first_drops(RegistrationId id, Runner& runner) {
@@ -115,6 +131,7 @@ std::vector<RegistrationInfo> EventPlane::list_registrations(std::size_t most) c
     const auto* registration = machine_.intake().registrations().find(id);
     const auto* use = machine_.intake().use(id);
     if (registration == nullptr || use == nullptr) continue;  // its last callbacks run
+    if (registration->is_paused) continue;
     const auto ended = runner->ended.load(std::memory_order_relaxed);
     const auto declined = runner->declined.load(std::memory_order_relaxed);
     auto& row = rows.emplace_back(info_of(*registration));
@@ -122,7 +139,7 @@ std::vector<RegistrationInfo> EventPlane::list_registrations(std::size_t most) c
     row.offered = use->offered;
     row.acted = ended - declined;
     row.failed = runner->failed.load(std::memory_order_relaxed);
-    row.dropped = use->dropped;
+    row.dropped = use->dropped + use->missed;
     row.left = use->left;
   }
   std::sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
@@ -298,16 +315,16 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
   return batch.next == count || runner.removed.load(std::memory_order_relaxed);
 }
 
-inline void EventPlane::act(Runner& runner, const Event& event, std::optional<bool> verdict) {
+inline void EventPlane::Runner::act(const Event& event, std::optional<bool> verdict) {
   const transport::ChildEndsHere forked;
-  if (!runner.evaluate || (verdict ? *verdict : runner.evaluate(event)) == runner.phase) return runner.callback(event);
-  runner.declined.fetch_add(1, std::memory_order_relaxed);
+  if (!evaluate || (verdict ? *verdict : evaluate(event)) == phase) return callback(event);
+  declined.fetch_add(1, std::memory_order_relaxed);
 }
 
 // For an event with nothing to decode, which is no request either.
 inline void EventPlane::run_plain(Runner& runner, const Event& event) {
   try {
-    act(runner, event);
+    runner.act(event);
   } catch (...) {
     count(runner, event, Failure::caught());
   }
@@ -353,7 +370,7 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
       if (id) whole.id = EventId::parse(id.mapped()).value_or(event.id);
       whole.local = headers.erase(kLocalHeader) > 0;
     }
-    act(runner, whole, runner.question ? runner.question->verdict_in(extras.verdicts) : std::nullopt);
+    runner.act(whole, runner.question ? runner.question->verdict_in(extras.verdicts) : std::nullopt);
     if (!repeats && !whole.durable && !whole.local && wire::has_only_headers(sent.extras)) {
       runner.last_extras = sent.extras;
       runner.last_headers = std::move(headers);

@@ -41,6 +41,7 @@ class EventBridge final {
   void act(HandleRows& action);
   void act(DurableEnded& action);
   void act(ClientSubscribe& action);
+  void act(ClientChange& action) { clients_->change(action); }
   void act(ClientUnsubscribe& action) { clients_->unsubscribe(action); }
   void act(ClientPublish& action) { clients_->publish(action); }
 

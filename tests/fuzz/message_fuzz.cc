@@ -30,6 +30,7 @@
 #include "core/wire/event_frame.h"
 #include "core/wire/frame.h"
 #include "core/wire/job.h"
+#include "core/wire/tally.h"
 #include "core/wire/window.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -321,6 +322,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::ClientWarning>(input);
   whole<wire::ClientAlive>(input);
   whole<wire::KnownSubscriptions>(input);
+  whole<wire::Tally>(input);
   whole<ReplacedStore>(input);
   whole<CallOnBehalf>(input);
   whole<RevocationsMessage>(input);

@@ -2,6 +2,7 @@
 #include "core/wire/event.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
+#include "core/wire/tally.h"
 #include "headrace/headers.h"
 #include "headrace/limits/messages.h"
 #include "tests/golden/golden.h"
@@ -104,6 +105,9 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   in = behind("lane_mark");
   decode(in, read_mark);
   CHECK(read_mark == mark);
+  Bytes tally;
+  encode(tally, Tally{true, {{1, 5}, {2, 0}}});
+  CHECK(to_hex(tally) == to_hex(golden("tally")));
   const LaneQuery query{{2000, 1}, true, 12};
   CHECK(to_hex(lane_message(Kind::kLaneQuery, query)) == to_hex(golden("lane_query")));
   LaneQuery read_query;

@@ -129,6 +129,12 @@ TEST_CASE("a slow registration that loses events uncounted is caught") {
   REQUIRE(caught("events", Plant::kLosesUncounted, Check::kEventsReach));
 }
 
+TEST_CASE("a subscription that stays deaf, out of date or ignorant of its misses is caught") {
+  CHECK(caught("outages", Plant::kNeverCompares, Check::kEventsReach));
+  CHECK(caught("outages", Plant::kIgnoresRepeats, Check::kRetainedConverge));
+  CHECK(caught("outages", Plant::kHidesMisses, Check::kMissesCounted));
+}
+
 TEST_CASE("an answer that somebody else gave is caught") {
   REQUIRE(caught("events", Plant::kMixesAnswers, Check::kRequests));
 }

@@ -255,6 +255,17 @@ Scenario events() {
   return s;
 }
 
+Scenario outages() {
+  Scenario s;
+  s.name = "outages";
+  s.line = "subscriptions of nodes and clients outlast pauses and outages, and count what they miss";
+  s.nodes = 3;
+  s.jobs = 5;
+  s.span = std::chrono::seconds{170};
+  s.outages = 8;
+  return s;
+}
+
 Scenario chaos() {
   Scenario s;
   s.name = "chaos";
@@ -514,7 +525,7 @@ const std::vector<Scenario>& scenarios() {
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(), hand_overs(),
       schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes(),
-      quick_limits(), quick_queues(), standstills(), absences(), slow_links()});
+      quick_limits(), quick_queues(), standstills(), absences(), slow_links(), outages()});
   return all;
 }
 

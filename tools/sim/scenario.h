@@ -39,6 +39,7 @@ struct Scenario {
 
   // What programs do with events: registrations that come and go, and events, so many together.
   unsigned events = 0;
+  unsigned outages = 0;  // See outages.h.
 
   // Durable events. With these, `jobs` counts the transactions that have jobs.
   unsigned publishes = 0, outbox_operations = 0, full_disks = 0;

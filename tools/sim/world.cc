@@ -7,6 +7,7 @@
 #include "tools/sim/checks/leaf_views.h"
 #include "tools/sim/clients/client_programs.h"
 #include "tools/sim/workloads/durable_programs.h"
+#include "tools/sim/workloads/outages.h"
 #include "tools/sim/replica_set/replica_set.h"
 #include "tools/sim/workflows/workflow_programs.h"
 #include "tools/sim/workloads/schedule_programs.h"
@@ -43,7 +44,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
       trace_(trace),
       network_(events_, random_,
                [this](MachineNumber from, MachineNumber to, wire::Lane lane, const auto& frame) {
-                 if (to >= kClientAddresses) return clients_->receive(to, *frame);
+                 if (to >= kClientAddresses) return outages_ ? outages_->receive(to, *frame) : clients_->receive(to, *frame);
                  if (plant_ == Plant::kDeafMachine && to + 1 == scenario_.nodes) return;
                  Machine& at = machine(to < kPortStep ? to : 0);
                  if (from >= kClientAddresses) return at.receive_from_client(std::to_string(from), lane, frame);
@@ -73,6 +74,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     clients_ = std::make_unique<ClientPrograms>(around, scenario_, machines_, [this] { return plan_job(); });
   }
   if (scenario_.workflows > 0) workflows_ = std::make_unique<WorkflowPrograms>(around, scenario_, machines_);
+  if (scenario_.outages > 0) outages_ = std::make_unique<Outages>(around, scenario_, machines_);
   if (scenario_.publishes == 0) return;
   durable_ = std::make_unique<DurablePrograms>(around, scenario_, machines_, [this] { return plan_job(); });
 }
@@ -173,6 +175,7 @@ Report World::run() {
   plan_faults();
   plan_absences();
   plan_events();
+  if (outages_) outages_->plan();
   if (set_) set_->plan();
   standstills_->plan();
   events_.run_until(events_.now() + scenario_.span);
@@ -193,6 +196,7 @@ Report World::run() {
   if (durable_) durable_->drain();  // what the last jobs have published
   settle_records();
   check_events();
+  if (outages_) outages_->finish();
   finish();
   if (durable_) durable_->finish();
   if (set_) set_->finish();

@@ -17,6 +17,7 @@ namespace headrace::sim {
 
 class ClientPrograms;
 class DurablePrograms;
+class Outages;
 class ReplicaSet;
 class SchedulePrograms;
 class WorkflowPrograms;
@@ -158,6 +159,7 @@ class World final {
   std::unique_ptr<ReplicaSet> set_;              // likewise
   std::unique_ptr<ClientPrograms> clients_;      // likewise
   std::unique_ptr<WorkflowPrograms> workflows_;  // likewise
+  std::unique_ptr<Outages> outages_;             // likewise
   std::unique_ptr<StallFaults> standstills_;
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;

@@ -30,7 +30,7 @@ class _Values(Generic[T]):
 
     @property
     def dropped(self) -> int:
-        """The number of events that were dropped because you read too slowly."""
+        """The number of events that were lost on their way, or because you read too slowly."""
         return int(self._events.dropped)
 
     @property

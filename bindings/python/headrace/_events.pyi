@@ -27,7 +27,7 @@ class Event:
 
     @property
     def view(self) -> memoryview:
-        """The payload as a read-only `memoryview`, for which a large payload is not copied.
+        """The payload as a read-only `memoryview`. A shared payload from 128 KiB is not copied.
 
         The view stays valid while you reference it, also after the node has closed or the publisher
         has died. `numpy.frombuffer(event.view)` makes an array without a copy.
@@ -154,7 +154,7 @@ class Subscription:
 
     @property
     def dropped(self) -> int:
-        """The number of events that were dropped because you read too slowly."""
+        """The number of events that were lost on their way, or because you read too slowly."""
 
     def close(self) -> None:
         """Stops receiving events, and leaves the buffered events readable."""

@@ -362,7 +362,7 @@ class RegistrationInfo:
 
     @property
     def dropped(self) -> int:
-        """The number of events that were dropped because the callback was too slow."""
+        """The number of events that were lost on their way, or because the callback was slow."""
 
     @property
     def left(self) -> int | None:

@@ -26,4 +26,8 @@ inline constexpr Millis kEventPiecesKept{10'000};
 static_assert(kLaneStall + kLaneSilence < kEventPiecesKept,
               "A receiver keeps the pieces for longer than their sender keeps trying.");
 
+// Publishers count the events that a subscriber misses while its node is believed dead, or while it
+// is a client without a connection. They stop after this time, because most have crashed.
+inline constexpr std::chrono::minutes kMissesCountedFor{10};
+
 }  // namespace headrace::timers

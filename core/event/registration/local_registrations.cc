@@ -1,6 +1,7 @@
 #include "core/event/registration/local_registrations.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/check.h"
 #include "headrace/limits/events.h"
@@ -22,11 +23,30 @@ Result<LocalRegistrations::Changed> LocalRegistrations::add(LocalRegistration re
   }
   tree_.at(registration.pattern).entries.push_back({registration.id, registration.sink});
   auto interest = interest_of(registration);
+  while (interests_.contains(interest) && interests_.at(interest).is_paused()) registration.copy = ++interest.copy;
   const auto id = registration.id;
   HEADRACE_CHECK(by_id_.emplace(id, std::move(registration)).second);
-  if (++interests_[interest] > 1) return Changed();
-  if (is_told(interest)) ++version_;
-  return Changed({std::move(interest), true});
+  interest.id = ++last_interest_;
+  const auto held = interests_.try_emplace(std::move(interest)).first;
+  return change(held, {held->second.all + 1, held->second.paused});
+}
+
+LocalRegistrations::Changed LocalRegistrations::change(Interests::iterator interest, Holders holders) {
+  const Holders before = std::exchange(interest->second, holders);
+  if (before.all > 0 && holders.all > 0 && before.is_paused() == holders.is_paused()) return {};
+  if (is_told(interest->first)) ++version_;
+  InterestChange changed{interest->first, holders.all > 0};
+  changed.interest.is_paused = holders.is_paused();
+  if (!changed.held) interests_.erase(interest);
+  return changed;
+}
+
+LocalRegistrations::Changed LocalRegistrations::set_paused(RegistrationId id, bool is_paused) {
+  LocalRegistration& registration = by_id_.at(id);
+  if (std::exchange(registration.is_paused, is_paused) == is_paused) return {};
+  const auto interest = interests_.find(interest_of(registration));
+  const auto [all, paused] = interest->second;
+  return change(interest, {all, is_paused ? paused + 1 : paused - 1});
 }
 
 Result<LocalRegistrations::Changed> LocalRegistrations::remove(RegistrationId id) {
@@ -39,9 +59,8 @@ Result<LocalRegistrations::Changed> LocalRegistrations::remove(RegistrationId id
                 [id](const Entry& entry) { return entry.id == id; });
   tree_.prune(registration.pattern);
   const auto interest = interests_.find(interest_of(registration));
-  if (--interest->second > 0) return Changed();
-  if (is_told(interest->first)) ++version_;
-  return Changed({std::move(interests_.extract(interest).key()), false});
+  const auto [all, paused] = interest->second;
+  return change(interest, {all - 1, registration.is_paused ? paused - 1 : paused});
 }
 
 const LocalRegistration* LocalRegistrations::find(RegistrationId id) const {
@@ -66,15 +85,8 @@ const RegistrationAdvert& LocalRegistrations::advert() {
   if (advert_.version == version_) return advert_;
   advert_.version = version_;
   advert_.interests.clear();
-  for (const auto& [interest, count] : interests_) {
-    if (!is_told(interest)) continue;
-    // Beside one that differs in nothing else a subscription changes nothing for others.
-    if (interest.aside && !advert_.interests.empty()) {
-      Interest counted = interest;
-      counted.aside = false;
-      if (advert_.interests.back() == counted) continue;
-    }
-    advert_.interests.push_back(interest);
+  for (const auto& [interest, holders] : interests_) {
+    if (is_told(interest)) advert_.interests.emplace_back(interest).is_paused = holders.is_paused();
   }
   return advert_;
 }

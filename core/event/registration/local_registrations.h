@@ -32,6 +32,10 @@ class LocalRegistrations final {
   Result<Changed> add(LocalRegistration registration);
   // kNotFound if there is none of that id.
   Result<Changed> remove(RegistrationId id);
+  // An interest is paused while all of its registrations are. The registration must exist.
+  Changed set_paused(RegistrationId id, bool is_paused);
+  // With its ID. The registration must exist.
+  const Interest& interest(RegistrationId id) const { return interests_.find(interest_of(by_id_.at(id)))->first; }
   const LocalRegistration* find(RegistrationId id) const;
   std::size_t size() const { return by_id_.size(); }
 
@@ -39,7 +43,7 @@ class LocalRegistrations final {
   // `topic`, which may have come from a peer, is no topic. Costs a walk through the tree.
   Result<std::vector<RegistrationId>> offered(std::string_view topic, unsigned depth) const;
 
-  // Without what is in `$sys`. Valid until the next call of add() or remove().
+  // Without what is in `$sys`. Valid until the next call of add(), remove() or set_paused().
   const RegistrationAdvert& advert();
   std::uint64_t version() const { return version_; }  // of the advert
 
@@ -53,9 +57,18 @@ class LocalRegistrations final {
     bool empty() const { return entries.empty(); }
   };
 
+  struct Holders {
+    std::size_t all = 0, paused = 0;
+    bool is_paused() const { return all > 0 && paused == all; }
+  };
+  using Interests = std::map<Interest, Holders>;
+
+  Changed change(Interests::iterator interest, Holders holders);
+
   std::unordered_map<RegistrationId, LocalRegistration> by_id_;
   TopicTree<Here> tree_;
-  std::map<Interest, std::size_t> interests_;  // and how many registrations have each
+  Interests interests_;
+  std::uint64_t last_interest_ = 0;
   std::uint64_t version_ = 0;
   RegistrationAdvert advert_;
 };

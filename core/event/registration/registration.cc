@@ -9,7 +9,7 @@ namespace {
 // kInvalid for what contradicts itself.
 Result<void> check(const LocalRegistration& registration) {
   const auto& [id, pattern, sink, where, phase, every, count, group, by_program, latest, overflow,
-               queue, aside, question] =
+               queue, aside, question, reports_losses, is_paused, copy] =
       registration;
   const char* conflict = every > Nanos{0}                 ? "`every`"
                          : count                          ? "`count`"
@@ -98,6 +98,7 @@ Interest interest_of(const LocalRegistration& registration) {
   Interest interest{registration.pattern.text(), registration.sink};
   interest.group = registration.group;
   interest.aside = registration.aside;
+  interest.copy = registration.copy;
   if (registration.latest) interest.latest = registration.id;
   const bool remembers = registration.every > Nanos{0} || (registration.by_program && !registration.question);
   // Who counts evaluations, or acts on what was refused for reasons only it knows, sees each event.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include "core/event/registration/named_filter.h"
 #include "core/selector/selector.h"
@@ -39,6 +40,9 @@ struct LocalRegistration {
   // A plain subscription: a sink that takes no event from anybody, as it never counts as delivered.
   bool aside = false;
   NamedFilter::Shared question{};  // then `by_program`, for events that bring no verdict
+  bool reports_losses = false;  // See EventMachine::Output::losses.
+  bool is_paused = false;       // See EventMachine::set_paused().
+  std::uint64_t copy = 0;       // See Interest. LocalRegistrations sets it.
 };
 
 // kInvalid for a topic or selector that is none, and for what contradicts itself. No id yet.
@@ -58,15 +62,22 @@ struct Interest {
   // The registration, if it asks for the latest events; so it is an interest of its own.
   RegistrationId latest = 0;
   bool aside = false;  // see LocalRegistration
+  // Tells an interest from an equal one that was paused, whose misses a new registration must not inherit.
+  std::uint64_t copy = 0;
+  // Comparisons ignore these two fields.
+  std::uint64_t id = 0;    // For tallies. A node gives no ID twice. 0: nothing is counted.
+  bool is_paused = false;  // Publishers only count the events, and send none.
 
-  auto operator<=>(const Interest&) const = default;
+  auto key() const { return std::tie(topic, sink, phase, where, group, latest, aside, copy); }
+  std::strong_ordering operator<=>(const Interest& other) const { return key() <=> other.key(); }
+  bool operator==(const Interest& other) const { return key() == other.key(); }
 };
 
 Interest interest_of(const LocalRegistration& registration);
 
 struct InterestChange {
   Interest interest;
-  bool held = true;  // false: by no registration any more
+  bool held = true;  // false: by no registration any more. A held interest may have a new `is_paused`.
 
   bool operator==(const InterestChange&) const = default;
 };

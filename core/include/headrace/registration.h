@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "headrace/ids.h"
 #include "headrace/overflow.h"
 #include "headrace/time.h"
 
@@ -40,7 +41,7 @@ struct RegistrationInfo {
   std::uint64_t offered = 0;            // Events that reached the registration's filter.
   std::uint64_t acted = 0;              // Callbacks that have finished.
   std::uint64_t failed = 0;             // Callbacks that threw an exception.
-  std::uint64_t dropped = 0;            // Events dropped because the buffer was full.
+  std::uint64_t dropped = 0;            // Events lost on their way or in a full buffer.
   std::optional<std::uint64_t> left{};  // How many events remain of `count`, if that is set.
   Overflow overflow = Overflow::kDropNewest;
   std::optional<std::uint64_t> queue{};
@@ -51,6 +52,14 @@ struct RegistrationInfo {
   bool latest = false;
 
   bool operator==(const RegistrationInfo&) const = default;
+};
+
+// Internal: an event that a subscription's buffer has dropped, and that may be a retained event.
+struct LostEvent {
+  NodeId node;
+  std::string topic;
+  EventId id;
+  std::uint64_t seq = 0;
 };
 
 }  // namespace headrace

@@ -107,7 +107,7 @@ class [[nodiscard]] ClientSubscription {
   // std::nullopt after `timeout`. kClosed: the Client is gone and the buffer is empty.
   Result<std::optional<ClientEvent>> next(Millis timeout) { return queue_->next(timeout); }
 
-  // The number of events that were dropped because the buffer was full. The buffer holds up to
+  // The number of events that were lost on their way or in a full buffer. The buffer holds up to
   // 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
   std::uint64_t dropped() const { return queue_->dropped(); }
   // The buffer, for a reader that must not block.

@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -25,6 +26,7 @@
 #include "headrace/overflow_queue.h"
 #include "headrace/params.h"
 #include "headrace/payload.h"
+#include "headrace/registration.h"
 #include "headrace/time.h"
 
 namespace headrace {
@@ -72,7 +74,7 @@ class EventQueue final {
   // Appends a copy. See OnOptions::zero_copy.
   void push(const Event& event, std::shared_ptr<Replier> replier = {},
             std::shared_ptr<runtime::Handling> handling = {}, bool zero_copy = false);
-  void drop();                    // Counts an event that was lost before it reached the buffer.
+  void drop(std::uint64_t events = 1);  // Counts events that were lost before they reached the buffer.
   void close();                   // Makes next() fail once the buffer is empty.
   void close(Error why);          // The same, with this error instead of kClosed.
 
@@ -88,7 +90,12 @@ class EventQueue final {
   using Reader = std::function<void(Result<ReceivedEvent>)>;
   std::uint64_t read(Reader reader);
   void cancel(std::uint64_t read, Error why);  // Passes `why` to the reader, if it still waits.
-  std::uint64_t dropped() const;
+  std::uint64_t dropped() const;  // All events that the subscription has missed.
+  std::uint64_t overflowed() const;  // The events for which this node or client had no room.
+  // `on_lost` learns the last dropped event of each publisher and topic, when the reader takes its
+  // next event. Call this before the first read.
+  using OnLost = std::function<void(const std::vector<LostEvent>&)>;
+  void watch_losses(OnLost on_lost);
 
   // The remaining functions are for the registration of a node that fills the buffer.
   void set_feeder(std::shared_ptr<runtime::Feeder> feeder) { feeder_ = std::move(feeder); }
@@ -100,7 +107,10 @@ class EventQueue final {
   // Lets the buffer grow to take the last events. Returns true if the feeder was paused.
   bool stop_pausing();
   std::uint64_t taken() const { return taken_.load(std::memory_order_relaxed); }
-  void set_feeder_drops(std::uint64_t total) { feeder_drops_ = total; }
+  void set_feeder_drops(std::uint64_t dropped, std::uint64_t missed) {
+    feeder_drops_ = dropped;
+    missed_ = missed;
+  }
 
  private:
   struct Entry {
@@ -112,6 +122,7 @@ class EventQueue final {
 
   bool fits(std::size_t bytes) const;
   bool is_full() const;
+  void count_overflow(const ReceivedEvent& event);
   Result<std::optional<ReceivedEvent>> take(std::unique_lock<std::mutex>& lock);
 
   const Overflow overflow_;
@@ -123,6 +134,8 @@ class EventQueue final {
   OverflowQueue<Entry> events_;
   std::size_t bytes_ = 0;
   std::uint64_t dropped_ = 0;
+  OnLost on_lost_;
+  std::map<std::pair<NodeId, std::string>, LostEvent> lost_;
   std::optional<Error> closed_{};
   std::map<std::uint64_t, Reader> readers_;  // Empty while `events_` is not.
   std::uint64_t last_read_ = 0;
@@ -137,7 +150,7 @@ class EventQueue final {
   const Backpressure backpressure_;
   std::atomic<bool> must_pause_{false};
   std::atomic<std::uint64_t> taken_{0};
-  std::atomic<std::uint64_t> feeder_drops_{0};
+  std::atomic<std::uint64_t> feeder_drops_{0}, missed_{0};
 };
 
 namespace client {

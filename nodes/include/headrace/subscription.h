@@ -22,7 +22,7 @@ class [[nodiscard]] Subscription {
   Result<std::optional<ReceivedEvent>> next(Millis timeout = Millis{5000}) const {
     return queue_->next(timeout);
   }
-  // The number of events that were dropped because the buffer was full.
+  // The number of events that were lost on their way, or dropped because the buffer was full.
   std::uint64_t dropped() const { return queue_->dropped(); }
   // Ends the subscription. You can still read the buffered events.
   void close() {

@@ -1,12 +1,15 @@
-"""A program that misses events without having asked for that gets a warning."""
+"""Missed events are counted, and cause a warning unless the program has asked to lose events."""
 
 import asyncio
+import sys
 import threading
+import time
 
 import headrace
 import pytest
 from expectations import coded
 from headrace import aio
+from processes import Process
 from waiting import wait_for
 
 CODE = "event.buffer_overflow"
@@ -45,6 +48,72 @@ def test_a_slow_callback_warns_once_unless_it_has_options(pair, caplog, options,
     may_hurry.set()
     subscriber.close()
     assert len(coded(caplog, CODE)) == warnings
+
+
+COUNTER = """
+import sys, headrace
+is_client, endpoint, where = sys.argv[1] == "client", sys.argv[2], sys.argv[3] or None
+host = headrace.connect(endpoint) if is_client else headrace.Node(join=endpoint)
+events, received = host.subscribe("frame", where=where), 0
+print("ready", flush=True)
+while received + events.dropped < 200:
+    received += events.next(0.1) is not None
+print(received, events.dropped, flush=True)
+"""
+
+
+@pytest.mark.parametrize(
+    ("kind", "where", "pause"),
+    [
+        ("node", "", 0),
+        ("node", "wanted", 0),
+        ("client", "", 0),
+        pytest.param("node", "wanted", 30, marks=pytest.mark.slow),
+        pytest.param("client", "wanted", 30, marks=pytest.mark.slow),
+    ],
+)
+def test_a_paused_subscriber_counts_each_event_that_it_has_missed(node, kind, where, pause):
+    with Process([sys.executable, "-c", COUNTER, kind, node.endpoint, where]) as subscriber:
+        assert subscriber.line() == "ready"
+        node.wait_listener("frame", 20)
+        subscriber.pause()
+        if pause:
+            wait_for(lambda: node.match_count("frame") == 0, 2 * pause)
+        for number in range(400 if where else 200):
+            node.try_publish("frame", {"wanted": number % 2 == 0}, PAYLOAD)
+        subscriber.resume()
+        received, dropped = map(int, subscriber.line(60).split())
+    assert received + dropped == 200
+    assert dropped > 0 or kind == "client"
+
+
+@pytest.mark.slow
+def test_a_new_subscription_does_not_inherit_the_misses_of_a_killed_client(pair):
+    publisher, node = pair
+    with Process([sys.executable, "-c", COUNTER, "client", node.endpoint, ""]) as first:
+        publisher.wait_listener("frame", 20)
+        first.kill()
+    wait_for(lambda: publisher.match_count("frame") == 0, 60)
+    for _ in range(10):
+        publisher.publish("frame")
+    with headrace.connect(node.endpoint) as client, client.subscribe("frame") as events:
+        publisher.wait_listener("frame", 20)
+        publisher.publish("frame")
+        assert events.next(20) is not None
+        assert events.next(2.5) is None  # Two comparisons with the node take place meanwhile.
+        assert events.dropped == 0
+
+
+@pytest.mark.parametrize("overflow", ["newest", "oldest", "latest"])
+@pytest.mark.parametrize("is_client", [False, True])
+def test_retained_events_that_a_buffer_drops_arrive_later(node, is_client, overflow):
+    for room in range(6):
+        node.publish(f"state.{room}", {"room": room}, retain=True)
+    with headrace.connect(node.endpoint) as client:
+        host = client if is_client else node
+        events = host.subscribe("state", latest=True, queue=3, overflow=overflow)
+        time.sleep(0.2)
+        assert sorted(events.next(30).params["room"] for _ in range(6)) == list(range(6))
 
 
 def test_a_subscription_that_keeps_up_causes_no_warning(node, caplog):

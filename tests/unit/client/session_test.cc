@@ -267,7 +267,7 @@ TEST_CASE("A session renews the subscriptions that its node lacks, and ends the 
   client.move_to(0, node);
   for (const std::uint64_t number : {1U, 2U}) client.session.remember_subscription(number, {});
   Bytes message;
-  encode(message, wire::KnownSubscriptions{{2, 3}});
+  encode(message, wire::KnownSubscriptions{{{2}, {3}}});
   wire::FrameBuilder frame({.sender = node.id});
   frame.append(message);
   client.session.on_frame({}, frame.take(), client.out);

@@ -41,15 +41,24 @@ TEST_CASE("an advert has these bytes, both ways") {
   CHECK(back == advert);
 }
 
+TEST_CASE("an interest keeps its ID and its pause on the wire") {
+  Bytes bytes;
+  wire::Writer out(bytes);
+  encode(out, RegistrationAdvert{1, {{.topic = "a", .copy = 2, .id = 70'000, .is_paused = true}}});
+  RegistrationAdvert read;
+  wire::Reader in(bytes);
+  decode(in, read);
+  REQUIRE(in.ok());
+  const Interest& interest = read.interests.at(0);
+  CHECK((interest.copy == 2 && interest.id == 70'000 && interest.is_paused && !interest.aside));
+}
+
 TEST_CASE("an advert that breaks its rules is not read") {
   CHECK_FALSE(decodes(""));
   CHECK_FALSE(decodes("\x91\x05"s));
   CHECK_FALSE(
       decodes("\x92\x05\x91\x91\xa1"
               "a"s));  // no flags
-  CHECK_FALSE(
-      decodes("\x92\x05\x91\x92\xa1"
-              "a\x04"s));  // an unknown flag
   CHECK_FALSE(
       decodes("\x92\x05\x92\x92\xa1"
               "b\x00\x92\xa1"

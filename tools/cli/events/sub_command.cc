@@ -91,7 +91,7 @@ int follow(const Options& options, ClientSubscription& events, std::uint64_t cou
     if (!event) return failure(event.error());
     if (events.dropped() != dropped) {
       dropped = events.dropped();
-      std::cerr << "headrace: " << dropped << " events dropped so far: the output is too slow\n";
+      std::cerr << "headrace: " << dropped << " events dropped so far: the output is too slow, or the network has lost them; narrow the topic or add --where\n";
     }
     if (*event) {
       print(**event, options.json());

@@ -191,16 +191,28 @@ bool EventLedger::offered(const Wish& wish, const std::string& topic) const {
   return true;
 }
 
-void EventLedger::check_latest(WishNumber number) {
+void EventLedger::check_latest(WishNumber number, Check check) {
   const auto& [wish, gone, over, acted, left, last, got] = wishes_.at(number);
   if (!wish.latest) return;
   for (const auto& [place, event] : kept_) {
     const bool due = selects(wish, events_[event]) && offered(wish, place.second);
+    ledger_.evaluated({check});
     if (due == got.contains(event)) continue;
-    ledger_.broken(Check::kEventsReach, "event " + std::to_string(event) + ", kept at " +
+    ledger_.broken(check, "event " + std::to_string(event) + ", kept at " +
                                             place.second + (due ? ", does not reach " : ", reaches ") +
                                             named(number));
   }
+}
+
+void EventLedger::check_counted(WishNumber number, std::uint64_t counted) {
+  const Standing& standing = wishes_.at(number);
+  const auto sent = static_cast<std::size_t>(std::ranges::count_if(events_, [&](const EventPlan& event) {
+    return selects(standing.wish, event) && offered(standing.wish, event.topic);
+  }));
+  ledger_.evaluated({Check::kMissesCounted});
+  if (sent == standing.got.size() + counted) return;
+  ledger_.broken(Check::kMissesCounted, named(number) + " has got " + std::to_string(standing.got.size()) + " of " +
+                                            std::to_string(sent) + " events, and counts " + std::to_string(counted));
 }
 
 void EventLedger::expect(EventNumber number) {

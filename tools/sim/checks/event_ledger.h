@@ -74,7 +74,7 @@ class EventLedger final {
 
   // With all faults over and all views alike: what a new registration must get of what is kept, whom
   // the next event must reach, and whether it did.
-  void check_latest(WishNumber number);
+  void check_latest(WishNumber number, Check check = Check::kEventsReach);
   void expect(EventNumber number);
   void check_reach();
   // Likewise, of the events from `first` on, which all registrations want and some are too slow for.
@@ -82,6 +82,8 @@ class EventLedger final {
   void check_kept_up(WishNumber number, EventNumber first, std::size_t under_way);
   // A slow one has come to their end, and its node counts so many as `dropped` for it.
   void check_losses(WishNumber number, EventNumber first, std::uint64_t dropped);
+  // For a registration that is older than all events: each has arrived, or is among the `counted`.
+  void check_counted(WishNumber number, std::uint64_t counted);
   EventNumber next_event() const { return events_.size(); }
   std::uint64_t deliveries() const { return deliveries_; }
 

@@ -73,7 +73,9 @@ const char* name_of(Check check) {
                                                               "a stop by filter starts no parent",
                                                               "unique keys follow their jobs",
                                                               "no warning before its time limit",
-                                                              "results are returned whole"};
+                                                              "results are returned whole",
+                                                              "retained events converge",
+                                                              "missed events are counted"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

@@ -82,8 +82,10 @@ enum class Check : unsigned {
   kUniqueKeys,    // An adder's unique key stays in force while the key's job changes its owner.
   kWarnsInTime,   // No node gives up an order or a unique key before its time limit.
   kResultsWhole,  // A result is returned byte for byte, by whichever owner.
+  kRetainedConverge,  // For these two, see outages.h.
+  kMissesCounted,
 };
-inline constexpr std::size_t kChecks = static_cast<std::size_t>(Check::kResultsWhole) + 1;
+inline constexpr std::size_t kChecks = static_cast<std::size_t>(Check::kMissesCounted) + 1;
 using Evaluations = std::array<std::uint64_t, kChecks>;  // How often each check has judged something.
 const char* name_of(Check check);
 

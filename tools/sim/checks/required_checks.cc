@@ -26,8 +26,10 @@ bool is_required(const Scenario& s, Check check) {
     case kChangesKept: return s.changes > 0;
     case kEventsOrder:
     case kEventsWanted:
-    case kEventsReach:
+    case kEventsReach: return s.events > 0 || s.outages > 0;
     case kRequests: return s.events > 0;
+    case kRetainedConverge:
+    case kMissesCounted: return s.outages > 0;
     case kOrder: return s.keyed > 0;
     case kProbation: return s.exact && s.poison > 0;
     case kRowsKept:

@@ -24,6 +24,10 @@ class EventProgram final : public std::enable_shared_from_this<EventProgram> {
   void remove_wish(EventLedger::WishNumber number);
   void publish(EventLedger::EventNumber number, Nanos patience);
   void ask(EventLedger::EventNumber number, Nanos patience);
+  void serve(const auto& action_of_client) {
+    plane_.serve(action_of_client);
+    context_.wake();
+  }
   // Gives a worker to a registration that has events waiting.
   void run_callbacks(RegistrationId id);
 

@@ -53,6 +53,9 @@ enum class Plant : std::uint8_t {
   kForgetsOverflow,   // all registrations lose the newest events
   kWaitsForTheSlow,   // publishers let slow registrations set their pace
   kLosesUncounted,    // slow registrations miss events that nobody counts
+  kNeverCompares,     // No client hears how its subscriptions stand at its node.
+  kIgnoresRepeats,    // Clients drop the retained events that are sent again after the faults.
+  kHidesMisses,       // No subscription counts what it has missed.
   kForgetsKeys,       // jobs are added without theirs
   kIgnoresPlaces,     // jobs that share a place under a concurrency run side by side
   kBlamesOthers,      // a job on probation ends its process, whichever it is
@@ -305,13 +308,15 @@ class Machine final {
   void act(Note& action);
   // The simulator ignores these actions. A new action does not compile until it is listed here or
   // has an overload.
-  template <OneOf<JobNoted, WaitRefused, SystemEvent, ClientSubscribe, ClientUnsubscribe, ClientPublish,
+  template <OneOf<JobNoted, WaitRefused, SystemEvent, ClientPublish,
                   ServeCall, MembersChanged, ReadyNow, RevocationsChanged, NodeRefused, PingEnded> Ignored>
   void act(Ignored&) {}
   void watch(const NodeId& to, BytesView message);
   void flush_links();
 
   // machine_events.cc
+  template <OneOf<ClientSubscribe, ClientChange, ClientUnsubscribe> OfClient>
+  void act(OfClient& action);
   void tell(const std::string& what);  // for the trace
   void flush_events();
 

@@ -5,6 +5,14 @@ namespace headrace::sim {
 
 EventProgram& Machine::event_program() const { return *process_->event_program; }
 
+template <OneOf<ClientSubscribe, ClientChange, ClientUnsubscribe> OfClient>
+void Machine::act(OfClient& action) {
+  event_program().serve(action);
+}
+template void Machine::act(ClientSubscribe&);
+template void Machine::act(ClientChange&);
+template void Machine::act(ClientUnsubscribe&);
+
 void Machine::tell(const std::string& what) {
   if (world_.trace.written()) world_.trace.detail(world_.events.now(), named() + " " + what);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "core/event/event_id.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/kinds.h"
 
@@ -21,6 +22,8 @@ Plane::Plane(const EventQueue& time, NodeId self, Incarnation life)
       }) {}
 
 void Plane::restart(Incarnation life) {
+  while (!of_clients_.empty()) serve(ClientUnsubscribe{of_clients_.begin()->first});
+  for_clients_.clear();
   machine_.restart(life);
   known_.clear();
 }
@@ -45,6 +48,26 @@ void Plane::remove(Wish wish) {
   if (at == programs_.end()) return;  // its count has run out
   machine_.remove(at->first);
   programs_.erase(at);
+}
+
+void Plane::serve(const ClientSubscribe& action) {
+  auto registration = to_registration(action.wanted).value();
+  registration.reports_losses = true;
+  const auto id = machine_.add(std::move(registration), time_.now()).value();
+  programs_[id] = {.wish = SIZE_MAX, .subscription = action.subscription};
+  of_clients_[action.subscription] = id;
+}
+
+void Plane::serve(const ClientChange& action) {
+  const auto id = of_clients_.at(action.subscription);
+  if (action.what == ClientChange::What::kRepeatLatest) return machine_.repeat_latest(id, {});
+  machine_.set_paused(id, action.what == ClientChange::What::kPause, time_.now());
+}
+
+void Plane::serve(const ClientUnsubscribe& action) {
+  const auto id = of_clients_.extract(action.subscription).mapped();
+  machine_.remove(id);
+  programs_.erase(id);
 }
 
 void Plane::publish(const Now& now, std::string_view topic, BytesView params, BytesView payload,
@@ -109,6 +132,15 @@ void Plane::receive(const Now& now, const NodeId& from, Incarnation life, BytesV
 void Plane::flush(Peer& peer, const Now& now, const Emit& emit) {
   machine_.collect(now);
   auto output = settle(now.mono);
+  for (const auto& [id, events] : output.losses) {
+    if (const auto at = programs_.find(id); at != programs_.end()) peer.client_lost(at->second.subscription, events);
+  }
+  for (const auto& [subscription, origin, event] : std::exchange(for_clients_, {})) {
+    wire::ClientEventMessage message{subscription, origin.node, event_id(origin.node, origin.life, event.seq),
+                                     event.time, event.seq, event.topic, event.params, {}};
+    message.payload.inlined = event.payload;
+    peer.client_event(subscription, message);
+  }
   if (output.advert) peer.set_registrations(now, std::move(*output.advert));
   for (auto& [to, message] : output.control) peer.send_event_control(to, message);
   while (auto frame = machine_.next_frame(now.mono)) emit(frame->to, std::move(frame->bytes));
@@ -119,6 +151,11 @@ void Plane::tick(MonoTime now) { machine_.tick(now); }
 void Plane::run_next(Program& program, EventBatch& batch, Nanos took, const Act& act) {
   if (batch.origin.asked) {
     program.progress.request = std::min(std::exchange(program.last_request, took), took);
+  }
+  if (program.subscription != 0) {
+    for_clients_.push_back({program.subscription, batch.origin, batch.events[batch.next++]});
+    ++program.progress.ended;
+    return;
   }
   const auto answers = act(program.wish, batch.origin, batch.events[batch.next++]);
   if (batch.origin.asked && answers) answer(batch, *answers, time_.now());
@@ -159,7 +196,7 @@ Nanos Plane::busy_for(RegistrationId id) const {
 
 std::uint64_t Plane::dropped(Wish wish) const {
   for (const auto& [id, program] : programs_) {
-    if (program.wish == wish) return machine_.intake().use(id)->dropped;
+    if (program.wish == wish) return machine_.intake().use(id)->dropped + machine_.intake().use(id)->missed;
   }
   return 0;
 }

@@ -15,6 +15,7 @@
 
 #include "core/event/event_machine.h"
 #include "core/peer/peer.h"
+#include "core/router/call_actions.h"
 #include "tools/sim/events.h"
 
 namespace headrace::sim {
@@ -34,6 +35,10 @@ class Plane final : public EventPort {
   // `wanted` must be valid. `takes`: each callback, if it is slow for good; else 0.
   void add(Wish wish, const Wanted& wanted, Nanos takes);
   void remove(Wish wish);
+  // As nodes/events/clients.h.
+  void serve(const ClientSubscribe& action);
+  void serve(const ClientChange& action);
+  void serve(const ClientUnsubscribe& action);
   // Waits for room, up to `patience`, at nodes that move.
   void publish(const Now& now, std::string_view topic, BytesView params, BytesView payload,
                Nanos patience, bool retain);
@@ -64,7 +69,7 @@ class Plane final : public EventPort {
   const std::vector<Interest>& interests_of(const NodeId& node) const;
   const EventIntake::Counts& counts() const { return machine_.intake().counts(); }
   std::uint64_t dropped() const { return machine_.sender().dropped(); }
-  std::uint64_t dropped(Wish wish) const;  // by its queue
+  std::uint64_t dropped(Wish wish) const;  // by its queue, or before it
 
  private:
   struct Program {
@@ -73,6 +78,12 @@ class Plane final : public EventPort {
     std::optional<EventBatch> running{};  // of a slow one
     EventIntake::Progress progress{};
     Nanos last_request{0};  // what it took
+    std::uint64_t subscription = 0;  // Of a client. `wish` is then unused.
+  };
+  struct ForClient {
+    std::uint64_t subscription = 0;
+    EventOrigin origin;
+    wire::EventMessage event;
   };
   EventMachine::Output settle(MonoTime now);
   bool run_slowly(RegistrationId id, Program& program, const Act& act);
@@ -83,6 +94,8 @@ class Plane final : public EventPort {
   std::map<RegistrationId, Program> programs_;
   EventMachine machine_;
   std::vector<RegistrationId> runnable_;
+  std::map<std::uint64_t, RegistrationId> of_clients_;
+  std::vector<ForClient> for_clients_;
   std::map<NodeId, std::vector<Interest>> known_;
   std::uint64_t last_request_ = 0;
 };

@@ -52,7 +52,7 @@ class Registration:
 
     @property
     def dropped(self) -> int:
-        """The number of events that were dropped because the handler was too slow."""
+        """The number of events that were lost on their way, or because the handler was too slow."""
         return self._events.dropped
 
     async def unregister(self) -> bool:

@@ -80,7 +80,7 @@ class Subscription:
 
     @property
     def dropped(self) -> int:
-        """The number of events that were dropped because you read too slowly."""
+        """The number of events that were lost on their way, or because you read too slowly."""
         return 0 if self._open is None else self._open.events.dropped
 
     async def close(self) -> None:

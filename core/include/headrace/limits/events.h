@@ -10,6 +10,8 @@ inline constexpr std::size_t kRouteCacheBytes = 8 << 20;  // The routes cached b
 inline constexpr std::size_t kConditionBytes = 8 << 20;
 // The conditions evaluated for one event and destination. They must cost less than a frame.
 inline constexpr std::size_t kConditionsPerNode = 32;
+// The dead nodes, and the subscriptions of lost clients, whose missed events are still counted.
+inline constexpr std::size_t kAbsentSubscribers = 1'024;
 inline constexpr std::size_t kEventGroups = 1'024;        // The consumer groups of one event.
 inline constexpr std::size_t kOpenRequests = 16'384;      // One node's unanswered requests.
 inline constexpr std::size_t kAnswersBytes = 256 << 20;   // Per request: four maximal replies.
