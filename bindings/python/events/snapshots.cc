@@ -38,8 +38,8 @@ py::object snapshot_payload(py::handle payload, py::handle node) {
   const Buffer buffer(payload);
   const auto bytes = buffer.view();
   if (node.is_none() || bytes.size() < limits::kSharedPayloadBytes) return from_bytes(bytes);
-  const py::buffer loan = node.attr("loan")(bytes.size());
-  std::ranges::copy(bytes, static_cast<char*>(loan.request(true).ptr));
+  py::object loan = node.attr("loan")(bytes.size());
+  std::ranges::copy(bytes, static_cast<char*>(py::buffer(loan).request(true).ptr));
   return loan;
 }
 
