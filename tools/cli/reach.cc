@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "nodes/client/connection.h"
@@ -9,12 +10,13 @@
 #include "nodes/client/endpoint_list.h"
 #include "tools/cli/security_options.h"
 #include "transport/address.h"
+#include "transport/dialling/resolver.h"
 
 namespace headrace::cli {
 
 namespace {
 
-// Empty if `name` from --node is no member, or if this machine's usual node does not list the members.
+// Empty unless `name` from --node is this machine's usual node, or a member that this node lists.
 std::string endpoint_of_named_member(const Options& options, const std::string& name) {
   const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
                           (name.size() < 8 && name.find_first_not_of("0123456789") == std::string::npos) ||
@@ -23,9 +25,13 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
   const char* named = std::getenv("HEADRACE_NODE");
   const bool is_default = named == nullptr || *named == '\0';
   constexpr Millis kLookUpWithin{2'000};  // The name may be that of a host, and the usual node may be down.
-  auto all = client_options(options, std::string(is_default ? kUnnamedEndpoint : named), kLookUpWithin)
-                 .and_then(Client::connect)
-                 .and_then([](Client client) { return client.members(); });
+  auto usual = client_options(options, std::string(is_default ? kUnnamedEndpoint : named), kLookUpWithin)
+                   .and_then(Client::connect);
+  if (!usual) return "";
+  auto all = usual->members();
+  if (!all && usual->node_name() == name) return client::connection_of(*usual)->node().text();
+  if (!all && transport::Resolver::ask_system(name).empty())
+    print_warning("cannot look for a member named " + shown(name) + ", so give its address: " + all.error().message);
   if (!all) return "";
   std::erase_if(*all, [](const Member& one) { return one.leaf; });
   const auto member = find_member(*all, name);

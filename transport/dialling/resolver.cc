@@ -20,7 +20,9 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-Resolver::Hosts ask_system(const std::string& name) {
+}  // namespace
+
+Resolver::Hosts Resolver::ask_system(const std::string& name) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* first = nullptr;
@@ -39,8 +41,6 @@ Resolver::Hosts ask_system(const std::string& name) {
   });
   return hosts;
 }
-
-}  // namespace
 
 struct Resolver::Shared {
   struct Name {

@@ -38,6 +38,7 @@ class Resolver final {
   // Returns the latest answer: nothing before the first, and an empty list for an unknown host. A
   // caller whose dial fails should call again, and so learns of a changed address.
   std::optional<Hosts> addresses(const std::string& name);
+  static Hosts ask_system(const std::string& name);  // Blocks, and uses no cache.
 
  private:
   struct Shared;

@@ -197,3 +197,11 @@ def test_a_stranger_adds_no_job(cluster: Cluster, tmp_path: Path) -> None:
         assert reason in done.stderr
     listed = cluster.run("admin", "job", "list", "--topic", "stranger", "--json")
     assert json.loads(listed.stdout) == []
+
+
+def test_each_role_finds_the_default_node_by_its_name(cluster: Cluster) -> None:
+    with headrace.connect(cluster.endpoint, credential=str(cluster.credential("admin"))) as client:
+        name = client.node_name
+    for credential in ("admin", "shop"):
+        done = cluster.run(credential, "pub", "sensor.door", "--node", name)
+        assert done.returncode == 0, done.stderr
