@@ -21,6 +21,8 @@ enum class Error::Reason : std::uint8_t {
   kNeedsForce = 11,    // The operation would do harm, and the caller has not accepted that.
   kBacklogFull = 12,   // A durable registration, or the unmatched events, have reached the limit.
   kNoSuchQueue = 13,
+  kArrivedLate =
+      14,  // A client's request has reached its node after its deadline, and was not sent on.
 };
 using Reason = Error::Reason;
 

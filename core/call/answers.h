@@ -59,6 +59,7 @@ struct Greeting {
   // Only if call::Hello has asked: the node knows no store besides `owner`.
   // Stores that have retired or been forgotten do not count.
   bool has_only_one_owner = false;
+  std::uint64_t clock = 0;  // The node's monotonic time in microseconds.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -70,7 +71,7 @@ struct Greeting {
     f.id(owner).flag(owner_away).text(owner_name, limits::kNameBytes).flag(owner_is_set);
     f.flag(outside_set).flag(set_is_gone).flag(hands_over).number(revocations_digest);
     f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
-    f.flag(has_only_one_owner);
+    f.flag(has_only_one_owner).number(clock, std::uint64_t{1} << 60U);
   }
 };
 

@@ -29,6 +29,8 @@ struct Publish {
   // Any value but kNone makes the event a request, and `patience` the timeout for replies.
   enum class Answers : std::uint8_t { kNone, kFirst, kAll } answers = Answers::kNone;
   bool retain = false;  // The node retains the event as the last value of its topic.
+  // When the timeout of a request ends, by Greeting::clock. 0: `patience` counts from the arrival.
+  std::uint64_t deadline = 0;
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -37,6 +39,7 @@ struct Publish {
         .payload(payload)
         .span(patience);
     f.bin(headers, limits::kHeadersBytes).number(answers, 2).flag(retain);
+    f.later(deadline, std::uint64_t{0});
   }
 };
 

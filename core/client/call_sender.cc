@@ -52,10 +52,24 @@ Result<Begun> CallSender::begin(MonoTime now, Request&& request, std::size_t byt
   OpenCall& call = calls_.open(now, number, {std::move(request), bytes});
   if (calls_.adds().has(number)) {
     send_adds(now);
+  } else if (node().online && needs_greeting(now, call.request)) {
+    held_events_.insert(number);
   } else if (node().online) {
     send(number, call);
   }
   return Begun{number};
+}
+
+bool CallSender::needs_greeting(MonoTime now, const Request& request) const {
+  if (awaits_greeting()) return std::holds_alternative<call::Publish>(request.call);
+  return request.replies_until != kNever && !clock_.is_fresh(now);
+}
+
+void CallSender::on_greeting(MonoTime asked_at, MonoTime now, const Greeting& greeting) {
+  clock_.refine(asked_at, now, greeting.clock);
+  for (const auto number : std::exchange(held_events_, {})) {
+    if (OpenCall* call = calls_.find(number)) send(number, *call);
+  }
 }
 
 // All repeats of a call carry the same IDs, by which the node recognizes them.
@@ -101,6 +115,8 @@ void CallSender::send(std::uint64_t number, OpenCall& call) {
   // So the owner must look for the IDs even at the first try.
   const bool may_come_late =
       node().has_fallbacks() && greeting.owner != greeting.id && call::adds(call.request.call);
+  if (const auto until = call.request.replies_until; until != kNever)
+    std::get<call::Publish>(call.request.call).deadline = clock_.at(until);
   call.lane = frames_.write(number, call.request.call, sent_before || may_come_late,
                             call.request.is_large_add);
   call.copy = ++copies_;
@@ -118,6 +134,8 @@ void CallSender::send_adds(MonoTime now) {
 }
 
 void CallSender::send_all_again(MonoTime now) {
+  clock_.begin(now, node().greeting.clock);
+  held_events_.clear();
   std::vector<std::uint64_t> others;
   for (const auto& [number, call] : calls_) {
     if (!calls_.adds().has(number)) others.push_back(number);
@@ -132,6 +150,7 @@ std::optional<OpenCall> CallSender::cancel(std::uint64_t number) {
   const OpenCall* call = calls_.find(number);
   if (call == nullptr) return std::nullopt;
   cancel_at_node(number, *call);
+  held_events_.erase(number);
   return calls_.take(number);
 }
 
@@ -155,6 +174,14 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
     // The add waits for a node that has its owner, like an add that the client has held back.
     call->sent = --call->open_copies > 0;
     call->wait_cause = reply.message;
+    return;
+  }
+  if (const auto until = call->request.replies_until;
+      reply.reason == Reason::kArrivedLate && until != kNever && now.mono < until) {
+    // The estimate was wrong, for example because this machine has been suspended.
+    clock_.doubt();
+    call->sent = false;
+    held_events_.insert(reply.call);
     return;
   }
   std::optional<Result<Answer>> answer;
@@ -187,6 +214,7 @@ bool CallSender::tick(MonoTime now, Completions& out) {
       if (calls_.adds().has(number) && may_be_queued(call) && transfers_.is_sending(now))
         transfers_.on_abandoned(now, number, call.copy);
       cancel_at_node(number, call);
+      held_events_.erase(number);
       auto error = timeout_of(call);
       failover_.on_unanswered(now, call);
       out.push_back({calls_.take(number), fail(std::move(error))});

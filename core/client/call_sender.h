@@ -1,16 +1,19 @@
 // CallSender: sends a client's calls, and repeats each unanswered call every second until its
 // deadline. Adds are joined (AddBatch), and are sent and repeated in their order
 // (core/call/add_order.h). Nothing is sent while the client is offline, and nothing is repeated
-// while it is in transit (TransferWatch).
+// while it is in transit (TransferWatch). A request waits for a greeting if its deadline needs a fresh
+// NodeClock, and later events then wait behind that request.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 
 #include "core/client/add_batch.h"
 #include "core/client/call_table.h"
 #include "core/client/failover.h"
 #include "core/client/frame_writer.h"
+#include "core/client/node_clock.h"
 #include "core/client/transfer_watch.h"
 #include "core/wire/call.h"
 
@@ -37,6 +40,9 @@ class CallSender final {
 
   // `body` is the whole body of `reply`.
   void on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body, Completions& out);
+  // Each greeting of the current node. Its hello was written at `asked_at` or later.
+  void on_greeting(MonoTime asked_at, MonoTime now, const Greeting& greeting);
+  bool awaits_greeting() const { return !held_events_.empty(); }
   void on_piece(MonoTime now) { piece_at_ = now; }
   // Unless the user has chosen its timeout, a call gets this much more time.
   void set_time_to_connect(Nanos time) { time_to_connect_ = time; }
@@ -48,13 +54,14 @@ class CallSender final {
   // Turns the batch of adds into a call.
   void close_batch(MonoTime now);
   void send_adds(MonoTime now);
-  void send_all_again(MonoTime now);
+  void send_all_again(MonoTime now);  // After the greeting of a new connection.
 
  private:
   const CurrentNode& node() const { return failover_.node(); }
   void give_ids(call::Any& call);
   Begun join(MonoTime now, Request&& request, std::size_t bytes);
   void send(std::uint64_t number, OpenCall& call);
+  bool needs_greeting(MonoTime now, const Request& request) const;
   bool repeat(MonoTime now, std::uint64_t number, OpenCall& call);
   bool may_be_queued(const OpenCall& call) const {
     return call.lane == wire::Lane::kData && call.copy > answered_copy_;
@@ -70,6 +77,8 @@ class CallSender final {
   JobId last_id_;
   MonoTime piece_at_{};  // When the last piece of a large answer arrived.
   TransferWatch transfers_;
+  NodeClock clock_;
+  std::set<std::uint64_t> held_events_;  // The numbers of the calls that wait for a greeting.
   Nanos time_to_connect_{};
   std::uint64_t copies_ = 0;
   std::uint64_t answered_copy_ = 0;  // The data lane has delivered all copies up to this one.

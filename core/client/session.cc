@@ -27,6 +27,12 @@ Session::Session(SessionOptions options)
       sender_(calls_, frames_, failover_, options_.first_id),
       blobs_(kMostBlobs, kMostBlobBytes) {}
 
+Result<Begun> Session::begin(MonoTime now, Request&& request, std::size_t bytes) {
+  auto begun = sender_.begin(now, std::move(request), bytes);
+  if (sender_.awaits_greeting() && node().online && hellos_.empty()) say_hello(now);
+  return begun;
+}
+
 // --- Frames from the node.
 
 void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
@@ -99,19 +105,21 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
                         Actions& out) {
   auto body = whole(reply.body);
   if (!body) return;  // A piece was lost, so the call counts as unanswered.
-  if (const auto hello = std::ranges::find(hellos_, reply.call); hello != hellos_.end()) {
-    hellos_.erase(hellos_.begin(), hello + 1);
+  if (const auto hello = hellos_.find(reply.call); hello != hellos_.end()) {
+    const MonoTime asked_at = hello->second;
+    hellos_.erase(hellos_.begin(), std::next(hello));
     if (hellos_.empty()) sender_.transfers().on_greeted();
     failover_.set_refusal(printable(reply.message));
     if (Greeting greeting; reply.code == 0 && call::from_body(*body, {}, greeting))
-      on_greeting(now.mono, std::move(greeting), out);
+      on_greeting(asked_at, now.mono, std::move(greeting), out);
   } else if (from_node) {
     sender_.on_answer(now, reply, std::move(*body), out.completions);
-    if (reply.reason == Reason::kOtherOwner && hellos_.empty()) say_hello(now.mono);
+    const bool needs_greeting = reply.reason == Reason::kOtherOwner || sender_.awaits_greeting();
+    if (needs_greeting && hellos_.empty()) say_hello(now.mono);
   }
 }
 
-void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
+void Session::on_greeting(MonoTime asked_at, MonoTime now, Greeting greeting, Actions& out) {
   take_revocations(greeting, out);
   const Greeting& known = node().greeting;
   if (!node().online || greeting.id != known.id || greeting.incarnation != known.incarnation) {
@@ -122,6 +130,7 @@ void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
   learn_owner(calls_, node(), greeting);
   failover_.on_greeting(now, greeting);
   apply_owner_rule(had_parked, true, out);
+  sender_.on_greeting(asked_at, now, greeting);
 }
 
 void Session::take_revocations(Greeting& greeting, Actions& out) {
@@ -251,7 +260,7 @@ MonoTime Session::next_revocation_check() const {
 bool Session::says_hello() const {
   if (node().has_fallbacks()) return node().online;
   if (!node().online) return is_in_use() || greeting_deadline_ != kNever;
-  return node().parks_calls() || node().rule.has_demand() ||
+  return node().parks_calls() || node().rule.has_demand() || sender_.awaits_greeting() ||
          (!calls_.empty() && may_find_owner(node().greeting));
 }
 
@@ -262,10 +271,11 @@ void Session::say_hello_if_due(MonoTime now) {
 void Session::say_hello(MonoTime now) {
   hello_at_ = now;
   if (hellos_.size() == kMostOpenHellos) hellos_.erase(hellos_.begin());
-  hellos_.push_back(calls_.new_number());
+  const auto number = calls_.new_number();
+  hellos_.emplace(number, now);
   failover_.on_hello_sent(now);
   const auto revocations = heard_revocations_ != 0 ? heard_revocations_ : own_revocations_;
-  frames_.write_hello(hellos_.back(), {options_.user, node().rule.set(), revocations});
+  frames_.write_hello(number, {options_.user, node().rule.set(), revocations});
 }
 
 void Session::say_alive(MonoTime now) {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,9 +60,7 @@ class Session final {
   // The program's calls. They can write frames, but cause no other action.
   // `bytes` is call::bytes_of(). Call begin() only if there is room.
   bool has_room(std::size_t bytes) const { return sender_.has_room(bytes); }
-  Result<Begun> begin(MonoTime now, Request&& request, std::size_t bytes) {
-    return sender_.begin(now, std::move(request), bytes);
-  }
+  Result<Begun> begin(MonoTime now, Request&& request, std::size_t bytes);
   std::optional<OpenCall> cancel(std::uint64_t number) { return sender_.cancel(number); }
   void close_batch(MonoTime now) { sender_.close_batch(now); }
   // The session renews a subscription whenever the node has lost it. The program makes the
@@ -117,7 +116,7 @@ class Session final {
   void on_other_version(MonoTime now, const wire::FrameReader& frame, Actions& out);
   void on_answer(const Now& now, const wire::AnswerMessage& reply, bool from_node, Actions& out);
   void on_warning(const wire::ClientWarning& warning, Actions& out) const;
-  void on_greeting(MonoTime now, Greeting greeting, Actions& out);
+  void on_greeting(MonoTime asked_at, MonoTime now, Greeting greeting, Actions& out);
   void take_revocations(Greeting& greeting, Actions& out);
   MonoTime next_revocation_check() const;
   void apply_owner_rule(bool had_parked, bool online, Actions& out);
@@ -138,7 +137,8 @@ class Session final {
   CallSender sender_;
   wire::BlobAssembler blobs_;
   Subscriptions subscriptions_{options_.first_token};
-  std::vector<std::uint64_t> hellos_;  // The numbers of the unanswered hellos, the oldest first.
+  std::map<std::uint64_t, MonoTime>
+      hellos_;  // When each unanswered hello was written, by its number.
   MonoTime hello_at_{}, alive_at_{};
   std::uint64_t own_revocations_ = 0;
   // The digest that the current node has sent, or 0. It is not named to another node, because a

@@ -34,9 +34,11 @@ Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   const auto deadline = answers == Answers::kNone
                             ? runtime::transfer_deadline(timeout + kAnswerTime)
                             : runtime::fixed_deadline(timeout + kAnswerTime);
-  return Request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
-                               timeout, std::move(*headers), answers, event.options.retain},
-                 deadline, timeout};
+  Request request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
+                                timeout, std::move(*headers), answers, event.options.retain},
+                  deadline, timeout};
+  if (answers != Answers::kNone) request.replies_until = deadline.at() - kAnswerTime;
+  return request;
 }
 
 // Decodes the answer of the node's event plane.

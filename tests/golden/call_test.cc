@@ -257,7 +257,7 @@ TEST_CASE("Replies, their bodies and a client's events have the bytes of the spe
   const auto now = kTime;
   const auto body = [&](const Answer& answer) { return to_hex(call::to_body(answer, {0, now}).value()); };
   const Greeting greeting{kOne, 1000, "one", "default", "d:2", true, "*", true, "secure", {1000},
-                          kTwo, false, "s", true, false, true, true, 7, {"r"}, false};
+                          kTwo, false, "s", true, false, true, true, 7, {"r"}, false, 9};
   CHECK(body(greeting) == to_hex(golden("hello_body")));
   Greeting hello;
   REQUIRE(call::from_body(golden("hello_body"), {}, hello));

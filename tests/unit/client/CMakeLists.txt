@@ -1,1 +1,1 @@
-headrace_test(unit_client SOURCES add_order_test.cc call_sender_test.cc client_test.cc default_node_test.cc event_queue_test.cc failover_test.cc follow_node_test.cc joined_adds_test.cc owner_test.cc session_test.cc wait_cause_test.cc LIBRARIES headrace::client)
+headrace_test(unit_client SOURCES add_order_test.cc call_sender_test.cc client_test.cc default_node_test.cc event_queue_test.cc failover_test.cc follow_node_test.cc joined_adds_test.cc owner_test.cc request_deadline_test.cc session_test.cc wait_cause_test.cc LIBRARIES headrace::client)

@@ -41,6 +41,7 @@ struct SentCall {
   NodeId receiver{};
   call::AddJobs add{};  // Empty unless the call is an add.
   call::Hello hello{};  // Empty unless the call is a hello.
+  call::Publish event{};
 };
 
 // Empties the lane, and returns its calls without the signs of life.
@@ -57,6 +58,7 @@ inline std::vector<SentCall> take_calls(wire::FrameBuilder& lane) {
       SentCall& sent = calls.emplace_back(SentCall{kind, in.u64(), reader.head().receiver});
       if (kind == call::AddJobs::kKind) HEADRACE_CHECK(call::Get::rest(in, sent.add, nullptr));
       if (kind == call::Hello::kKind) HEADRACE_CHECK(call::Get::rest(in, sent.hello, nullptr));
+      if (kind == call::Publish::kKind) HEADRACE_CHECK(call::Get::rest(in, sent.event, nullptr));
     }
   }
   return calls;
