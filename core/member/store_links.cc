@@ -378,6 +378,9 @@ void StoreLinks::tick(MonoTime now) {
     } else if (store.token != 0) {
       ping(id, wire::Lane::kControl);
       if (data_too) ping(id, wire::Lane::kData);
+      const MonoTime silent_from = now - shared_.profile.leaf_suspect_after;
+      if (store.heard_at <= silent_from && !record.about().hosts.empty())
+        shared_.outputs.emplace_back(PingMissed{id, silent_from});
     }
   }
   forget_unneeded();

@@ -89,7 +89,6 @@ void Peer::follow(const MemberChanged& change) {
   if (id == node_.config.id) return;
   node_.members_changed = true;
   if (!node_.is_live(id)) node_.declared.set(id, {});
-  if (node_.config.is_leaf() && change.after == MemberState::kSuspect) turn_.act(PingEnded{id, turn_.mono, false});
   const Liveness liveness = liveness_of(change);
   // A leaf can come and be forgotten within one turn, if the table of leaves is full.
   if (liveness == Liveness::kUp && node_.membership.find(id) == nullptr) return;

@@ -36,12 +36,10 @@ void AddressBook::Member::announce(const std::vector<std::string>& hosts) {
   for (const Address& address : before) {
     if (!address.is_announced && find(address.host) == nullptr) addresses.push_back(address);
   }
-  find_paths();
+  if (addresses.size() > 1) find_paths({});
 }
 
-void AddressBook::Member::find_paths() {
-  if (addresses.size() == 1) return;
-  const LocalNetworks networks;
+void AddressBook::Member::find_paths(const LocalNetworks& networks) {
   for (Address& address : addresses) address.path = networks.path_to(address.host);
 }
 
@@ -63,9 +61,11 @@ bool AddressBook::is_better(const Address& one, const Address& other) const {
 bool AddressBook::could_replace(Member& member, const Address& address) const {
   if (address.host == member.chosen || !address.path.is_remote) return false;
   const Address& chosen = *member.find(member.chosen);
-  if (address.is_doubted()) return member.has_failed && !chosen.is_doubted();
+  if (address.is_doubted())
+    return member.is_in_question &&
+           (!chosen.is_doubted() || address.missed_pings < chosen.missed_pings);
   // Where beacons pass, a silent address probably belongs to another network.
-  return member.has_failed ||
+  return member.is_in_question ||
          (is_better(address, chosen) && (address.has_sent_beacon || !chosen.has_sent_beacon));
 }
 
@@ -82,7 +82,8 @@ std::string AddressBook::choose(const NodeId& node, const Endpoint& first,
       std::ranges::min_element(member.addresses, [&](const Address& one, const Address& other) {
         return trust(one) == trust(other) ? is_better(one, other) : trust(one) > trust(other);
       });
-  member.has_failed = false;
+  member.is_in_question = false;
+  member.standby.clear();
   return member.chosen = guess->host;
 }
 
@@ -117,12 +118,17 @@ void AddressBook::knock_at_replacements(const NodeId& node, Member& member, Mono
   }
 }
 
+void AddressBook::question(const NodeId& node, Member& member, MonoTime now) {
+  member.is_in_question = true;
+  knock(node, member, *member.find(member.chosen), now);
+  knock_at_replacements(node, member, now);
+}
+
 void AddressBook::check(const NodeId& node, MonoTime now) {
   Member* member = with_a_choice(node);
   if (member == nullptr) return;
-  const Address& chosen = *member->find(member->chosen);
-  if (!chosen.is_proven()) knock(node, *member, chosen, now);
-  knock_at_replacements(node, *member, now);
+  member->find(member->chosen)->is_proven() ? knock_at_replacements(node, *member, now)
+                                            : question(node, *member, now);
 }
 
 void AddressBook::on_beacon(const NodeId& node, const std::string& host, MonoTime now) {
@@ -132,7 +138,7 @@ void AddressBook::on_beacon(const NodeId& node, const std::string& host, MonoTim
   if (member.find(host) == nullptr) {
     if (member.addresses.size() >= kAddressesOfMember) return;
     member.addresses.push_back({host});
-    if (!member.chosen.empty()) member.find_paths();
+    if (!member.chosen.empty()) member.find_paths({});
   }
   Address& address = *member.find(host);
   address.has_sent_beacon = true;
@@ -145,16 +151,15 @@ void AddressBook::on_ping(const NodeId& node, MonoTime sent_at, bool is_answered
   Address& chosen = *member->find(member->chosen);
   chosen.has_carried_ping |= is_answered;
   chosen.missed_pings += is_answered ? 0 : 1;
-  member->has_failed = chosen.is_doubted();
-  if (is_answered) return;
-  if (!member->has_failed) knock(node, *member, chosen, now);
-  knock_at_replacements(node, *member, now);
+  if (!is_answered) return question(node, *member, now);
+  member->is_in_question = false;
 }
 
 void AddressBook::on_interfaces_changed(MonoTime now) {
+  const LocalNetworks networks;
   for (auto& [node, member] : members_) {
     if (with_a_choice(node) == nullptr) continue;
-    member.find_paths();
+    member.find_paths(networks);
     for (Address& address : member.addresses) address.missed_pings = 0;
     knock_at_replacements(node, member, now);
   }
@@ -164,6 +169,26 @@ void AddressBook::on_seed_answered(const std::string& host) {
   if (seeds_.size() < limits::kSeeds) seeds_.insert(host);
 }
 
+// Returns the address to change to. A paused member is silent at all addresses, so a path has failed only if
+// its check fails after another address has answered.
+const AddressBook::Address* AddressBook::on_knock(const NodeId& node, Member& member,
+                                                  const Address& address, bool has_answered,
+                                                  MonoTime now) {
+  if (address.host == member.chosen) {
+    member.is_in_question = !has_answered || address.is_doubted();
+    const Address* standby = member.find(std::exchange(member.standby, {}));
+    if (standby != nullptr && could_replace(member, *standby)) return standby;
+    if (member.is_in_question) knock_at_replacements(node, member, now);
+    return nullptr;
+  }
+  if (!has_answered || !could_replace(member, address)) return nullptr;
+  if (!member.is_in_question) return &address;
+  const Address* standby = member.find(member.standby);
+  if (standby == nullptr || is_better(address, *standby)) member.standby = address.host;
+  knock(node, member, *member.find(member.chosen), now);
+  return nullptr;
+}
+
 std::vector<AddressBook::Change> AddressBook::tick(MonoTime now) {
   std::vector<Change> changed;
   if (knocker_.under_way() == 0) return changed;
@@ -171,15 +196,13 @@ std::vector<AddressBook::Change> AddressBook::tick(MonoTime now) {
     Member* member = with_a_choice(node);
     const Address* address = member == nullptr ? nullptr : member->find(host);
     if (address == nullptr) continue;
-    const bool has_answered = answer == Knocker::Answer::kGreeted;
-    if (host == member->chosen) {
-      member->has_failed = !has_answered || address->is_doubted();
-      if (member->has_failed) knock_at_replacements(node, *member, now);
-    } else if (has_answered && could_replace(*member, *address)) {
-      member->chosen = host;
-      member->chosen_at = now;
-      changed.push_back({node, host, std::exchange(member->has_failed, false)});
-    }
+    const Address* next =
+        on_knock(node, *member, *address, answer == Knocker::Answer::kGreeted, now);
+    if (next == nullptr) continue;
+    member->chosen = next->host;
+    member->chosen_at = now;
+    member->standby.clear();
+    changed.push_back({node, next->host, std::exchange(member->is_in_question, false)});
   }
   return changed;
 }

@@ -2,7 +2,7 @@
 //
 // The first choice is a guess, because two machines can have separate networks with the same
 // numbers. The book checks addresses with a Knocker. It changes to an address that answers if that
-// address has a better path, or if the chosen address has failed. Nothing is checked periodically:
+// address has a better path, or if the chosen address is silent at the same time. Nothing is checked periodically:
 // the reasons for a check are a link's first use, a missed ping, a beacon and a change of interfaces.
 //
 // Owned and called by one thread. Nothing blocks.
@@ -34,7 +34,7 @@ class AddressBook final {
   void reset(const NodeId& node);
   void forget(const NodeId& node) { members_.erase(node); }
 
-  // Checks the chosen address, unless it is proven, and all better addresses.
+  // Checks all addresses, or only the better ones if the chosen address is proven.
   void check(const NodeId& node, MonoTime now);
   void on_beacon(const NodeId& node, const std::string& host, MonoTime now);
   void on_ping(const NodeId& node, MonoTime sent_at, bool is_answered, MonoTime now);
@@ -71,12 +71,13 @@ class AddressBook final {
     Endpoint first{};
     std::vector<Address> addresses{};  // The announced addresses come first, in their order.
     std::string chosen{};              // Empty while the member has no link.
-    bool has_failed = false;           // The chosen address has failed.
+    bool is_in_question = false;       // The chosen address may have failed.
+    std::string standby{};             // It has answered while the chosen address is being checked.
     MonoTime chosen_at{};
 
     Address* find(const std::string& host);
     void announce(const std::vector<std::string>& hosts);
-    void find_paths();
+    void find_paths(const LocalNetworks& networks);
   };
 
   Member* with_a_choice(const NodeId& node);
@@ -84,6 +85,9 @@ class AddressBook final {
   bool could_replace(Member& member, const Address& address) const;
   void knock(const NodeId& node, const Member& member, const Address& address, MonoTime now);
   void knock_at_replacements(const NodeId& node, Member& member, MonoTime now);
+  void question(const NodeId& node, Member& member, MonoTime now);
+  const Address* on_knock(const NodeId& node, Member& member, const Address& address,
+                          bool has_answered, MonoTime now);
 
   std::unordered_map<NodeId, Member> members_;
   std::set<std::string> seeds_;

@@ -45,8 +45,15 @@ Result<void> Dealers::set_endpoint(LinkId id, Lane lane, const Endpoint& to) {
   const auto found = links_.find(id);
   if (found == links_.end()) return fail(Code::kNotFound, "no such link");
   if (auto good = check_dialable(to); !good) return good;
-  if (std::exchange(found->second.endpoints[index(lane)], to) != to)
-    drop_dealer(found->second.dealers[index(lane)], lane, kEvictLinger);
+  Link& link = found->second;
+  if (std::exchange(link.endpoints[index(lane)], to) == to || !link.dealers[index(lane)]) return {};
+  drop_dealer(link.dealers[index(lane)], lane, kEvictLinger);
+  auto* next = options_.leaf ? open_dealer(link, lane) : nullptr;
+  if (next == nullptr) return {};
+  // tell_room() completes the connection of a full lane.
+  next->full = true;
+  std::erase_if(full_, [&](const LaneOf& one) { return one.link == id && one.lane == lane; });
+  full_.push_back({id, lane});
   return {};
 }
 

@@ -259,6 +259,25 @@ TEST_CASE("a link leaves an address at which another node answers, after missed 
   CHECK(a.links.endpoint_of(node(2))->host == (is_proven ? "127.0.0.2" : "127.0.0.3"));
 }
 
+TEST_CASE("a link keeps its address if the member was silent at all addresses") {
+  End a(1);
+  const auto port = End(2, "127.0.0.2").transport.control_endpoint().port;
+  Reach told{node(2), 102, transport::Endpoint{"127.0.0.2", port}.text()};
+  told.hosts = {"127.0.0.2", "127.0.0.3"};
+  REQUIRE(a.links.reach(told));
+  auto& addresses = a.links.addresses();
+  const auto settle = [&] { REQUIRE(turn_until(a, a, [&] { return addresses.next() == kNever; })); };
+  for (const bool is_answered : {true, false})
+    addresses.on_ping(node(2), runtime::mono_now(), is_answered, runtime::mono_now());
+  settle();
+  const auto first = Transport::open({.node = node(2), .listen = {"127.0.0.2", port}});
+  const auto second = Transport::open({.node = node(2), .listen = {"127.0.0.3", port}});
+  REQUIRE((first && second));
+  addresses.on_beacon(node(2), "127.0.0.3", runtime::mono_now());
+  settle();
+  CHECK(a.links.endpoint_of(node(2))->host == "127.0.0.2");
+}
+
 TEST_CASE("a message to a dead member goes to each of its addresses") {
   End a(1);
   End b(2, "127.0.0.3");
