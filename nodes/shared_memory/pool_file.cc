@@ -320,6 +320,7 @@ void PoolFile::set_departed() {
   ++registry().departed;
   if (descriptor_ < 0) return;
   unmap_unheld();
+  if (private_.has_blocks()) return;  // The descriptor holds their locks.
   const auto moves = [this](const PageRange& pages) { return make_private(base_, pages); };
   if (std::ranges::all_of(mapped_, moves)) ::close(std::exchange(descriptor_, -1));
 }

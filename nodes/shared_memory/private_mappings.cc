@@ -32,8 +32,6 @@ char* PrivateMappings::take(int pool, const PageRange& pages, const PayloadView&
   if (is_detached_) return nullptr;
   const auto kept = std::ranges::find(unused_, pages, &Unused::pages);
   char* address = kept == unused_.end() ? nullptr : take_unused(kept);
-  if (address != nullptr && !is_unwritten(address, pages.size()))
-    ::munmap(std::exchange(address, nullptr), pages.size());
   if (address == nullptr) address = map_privately(pool, pages);
   if (address != nullptr) used_.emplace(address, Used{pages, block});
   return address;
@@ -48,10 +46,14 @@ char* PrivateMappings::take_unused(std::vector<Unused>::iterator unused) {
 
 PayloadView PrivateMappings::give_back(char* address) {
   Used used = std::move(used_.extract(address).mapped());
+  if (is_detached_ || !is_unwritten(address, used.pages.size())) {
+    has_writers_ = true;
+    ::munmap(address, used.pages.size());
+    return std::move(used.block);
+  }
   unused_.push_back({used.pages, address});
   unused_bytes_ += used.pages.size();
-  while (!unused_.empty() && (is_detached_ || unused_.size() > kUnusedMappings ||
-                              unused_bytes_ > limits::kSharedKeptBytes)) {
+  while (unused_.size() > kUnusedMappings || unused_bytes_ > limits::kSharedKeptBytes) {
     const auto size = unused_.front().pages.size();
     ::munmap(take_unused(unused_.begin()), size);
   }
@@ -62,6 +64,9 @@ std::vector<PayloadView> PrivateMappings::detach() {
   is_detached_ = true;
   unmap_unused();
   std::vector<PayloadView> blocks;
+  for (const auto& [address, used] : used_)
+    has_writers_ = has_writers_ || !is_unwritten(address, used.pages.size());
+  if (has_writers_) return blocks;
   for (auto& [address, used] : used_) {
     const BytesView payload = used.block.bytes();
     const auto place = reinterpret_cast<std::uintptr_t>(payload.data());
@@ -70,6 +75,11 @@ std::vector<PayloadView> PrivateMappings::detach() {
       blocks.push_back(std::exchange(used.block, {}));
   }
   return blocks;
+}
+
+bool PrivateMappings::has_blocks() const {
+  return std::ranges::any_of(used_,
+                             [](const auto& one) { return !one.second.block.bytes().empty(); });
 }
 
 void PrivateMappings::unmap_unused() {

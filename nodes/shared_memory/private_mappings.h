@@ -23,8 +23,10 @@ class PrivateMappings final {
   char* take(int pool, const PageRange& pages, const PayloadView& block);
   // Returns the block, which the caller must release without its lock.
   PayloadView give_back(char* address);
-  // Moves the mappings in use into private memory, and returns their blocks as give_back() does.
+  // Moves the mappings in use into private memory, and returns their blocks as give_back() does. A
+  // write during that move could be lost, so a program that has ever written keeps its blocks.
   std::vector<PayloadView> detach();
+  bool has_blocks() const;  // Whether a mapping in use still shows the file.
   void unmap_unused();
 
  private:
@@ -43,6 +45,7 @@ class PrivateMappings final {
   std::size_t unused_bytes_ = 0;
   std::vector<Unused> unused_;  // The oldest first.
   bool is_detached_ = false;
+  bool has_writers_ = false;
 };
 
 }  // namespace headrace::runtime

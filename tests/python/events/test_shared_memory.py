@@ -341,3 +341,17 @@ def test_a_forked_child_keeps_the_events_that_its_parent_drops():
         """
     )
     assert done.returncode == 0, done.stderr
+
+
+def test_a_written_view_keeps_its_bytes_after_its_node_has_closed():
+    with headrace.Node() as publisher:
+        with headrace.Node(join=publisher.endpoint) as subscriber:
+            events = subscriber.subscribe("a")
+            start_sharing(publisher, subscriber)
+            publisher.wait_listener("a", 20)
+            publisher.publish("a", payload=b"a" * SIZE)
+            array = numpy.frombuffer(events.next(20).view, "u1")
+            ctypes.memset(array.ctypes.data, ord("b"), 10)
+        for _ in range(5):  # A loan takes the first free block.
+            memoryview(publisher.loan(SIZE))[:] = b"c" * SIZE
+        assert array.tobytes() == b"b" * 10 + b"a" * (SIZE - 10)

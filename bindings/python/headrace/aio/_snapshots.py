@@ -42,7 +42,11 @@ def snapshots_contents(*, uses_loans: bool = False) -> Callable[[_Method], _Meth
                 if isinstance(headers, dict):
                     headers = headers.copy()
                 if type(payload) is not bytes and not (uses_loans and type(payload) is Loan):
-                    payload = _snapshot_payload(payload, self._sync if uses_loans else None)
+                    # Such events would keep memory of the pool that no other node reads.
+                    stays = options.get("local") or options.get("retain")
+                    payload = _snapshot_payload(
+                        payload, self._sync if uses_loans and not stays else None
+                    )
             except Error:
                 pass  # The method raises the error when it is awaited.
             return method(self, topic, params, payload, timeout, headers, **options)
