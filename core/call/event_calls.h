@@ -2,6 +2,7 @@
 // action for each event (wire/registration_calls.h). calls.h explains what a call type declares.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -15,6 +16,11 @@
 #include "headrace/limits/messages.h"
 
 namespace headrace::call {
+
+// A monotonic time as in Greeting::clock.
+inline std::uint64_t clock_reading(MonoTime time) {
+  return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
+}
 
 struct Publish {
   static constexpr Kind kKind{96};
@@ -53,7 +59,8 @@ struct Subscribe {
   Wanted wanted{};
   // Lets the client continue this subscription after an outage, also over a new connection. 0: never.
   std::uint64_t token = 0;
-  std::uint64_t events = 0;   // Where the node's count begins, if the subscription is new there.
+  // The client's count. It is a receipt, or else the start of the count of a new subscription.
+  std::uint64_t events = 0;
   std::uint64_t repeats = 0;  // A higher number asks for the retained events again.
 
   template <typename Fields>

@@ -52,17 +52,18 @@ Result<Begun> CallSender::begin(MonoTime now, Request&& request, std::size_t byt
   OpenCall& call = calls_.open(now, number, {std::move(request), bytes});
   if (calls_.adds().has(number)) {
     send_adds(now);
-  } else if (node().online && needs_greeting(now, call.request)) {
-    held_events_.insert(number);
   } else if (node().online) {
-    send(number, call);
+    send_or_hold(now, number, call);
   }
   return Begun{number};
 }
 
-bool CallSender::needs_greeting(MonoTime now, const Request& request) const {
-  if (awaits_greeting()) return std::holds_alternative<call::Publish>(request.call);
-  return request.replies_until != kNever && !clock_.is_fresh(now);
+void CallSender::send_or_hold(MonoTime now, std::uint64_t number, OpenCall& call) {
+  const bool is_held = awaits_greeting()
+                           ? std::holds_alternative<call::Publish>(call.request.call)
+                           : call.request.replies_until != kNever && !clock_.is_fresh(now);
+  if (!is_held) return send(number, call);
+  held_events_.insert(number);
 }
 
 void CallSender::on_greeting(MonoTime asked_at, MonoTime now, const Greeting& greeting) {
@@ -135,6 +136,7 @@ void CallSender::send_adds(MonoTime now) {
 
 void CallSender::send_all_again(MonoTime now) {
   clock_.begin(now, node().greeting.clock);
+  if (node().has_fallbacks()) clock_.doubt();  // A search keeps a greeting for up to some seconds.
   held_events_.clear();
   std::vector<std::uint64_t> others;
   for (const auto& [number, call] : calls_) {
@@ -143,7 +145,7 @@ void CallSender::send_all_again(MonoTime now) {
   std::ranges::sort(others);
   calls_.adds().start_over();
   send_adds(now);
-  for (const auto number : others) send(number, *calls_.find(number));
+  for (const auto number : others) send_or_hold(now, number, *calls_.find(number));
 }
 
 std::optional<OpenCall> CallSender::cancel(std::uint64_t number) {

@@ -61,7 +61,7 @@ class CallSender final {
   void give_ids(call::Any& call);
   Begun join(MonoTime now, Request&& request, std::size_t bytes);
   void send(std::uint64_t number, OpenCall& call);
-  bool needs_greeting(MonoTime now, const Request& request) const;
+  void send_or_hold(MonoTime now, std::uint64_t number, OpenCall& call);
   bool repeat(MonoTime now, std::uint64_t number, OpenCall& call);
   bool may_be_queued(const OpenCall& call) const {
     return call.lane == wire::Lane::kData && call.copy > answered_copy_;

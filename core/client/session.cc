@@ -158,6 +158,7 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   alive_at_ = now;
   write_unawaited(subscriptions_.compare({}, out.missed));
   sender_.send_all_again(now);
+  if (sender_.awaits_greeting()) say_hello(now);
 }
 
 // After each greeting. `online` is the state before that greeting.

@@ -81,7 +81,8 @@ std::vector<call::Any> Subscriptions::compare(const wire::KnownSubscriptions& kn
       entry.has_lost = true;
     }
     if (is_known) entry.events = one->events;
-    if (!is_known || one->repeats < entry.repeats) calls.emplace_back(call_for(number, entry));
+    if (!is_known || one->repeats < entry.repeats || one->awaits_receipt)
+      calls.emplace_back(call_for(number, entry));
   }
   return calls;
 }

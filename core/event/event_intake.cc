@@ -178,7 +178,8 @@ EventIntake::Placed EventIntake::place(const Audience& audience, const EventOrig
   }
   for (Taker* taker : audience.takers) {
     ++taker->use.offered;
-    if (!taker->counts_selected && !origin.catches_up) taker->arrivals->note(origin.node, origin.life, event.seq);
+    if (!taker->counts_selected && !origin.catches_up && (audience.simple || taker->evaluator.may_be_counted(input_)))
+      taker->arrivals->note(origin.node, origin.life, event.seq);
   }
   if (audience.simple) return placed;
   for (Taker* taker : acting) {

@@ -233,8 +233,8 @@ class EventIntake final {
     Use use;
     std::optional<LatestSeen> latest;
     bool spent = false;
-    // Whether it acts on exactly the events that publishers select for it. Otherwise each offered event
-    // counts as an arrival, which can hide a miss but never invents one.
+    // Whether it acts on exactly the events that publishers select for it. Otherwise each event that
+    // they may have counted is an arrival. With a named filter, that can hide a miss but never invents one.
     bool counts_selected;
     Arrivals* arrivals = nullptr;  // Invalid once the registration is spent.
   };

@@ -499,6 +499,7 @@ bool EventSender::all_arrived(MonoTime now) {
   bool all = true;
   for (const auto& [node, lane] : lanes_) {
     lane->tally_at = {};
+    lane->is_tally_due |= ask;  // Nothing else would bring the counts of paused interests.
     if (lane->open && !lane->waits()) send_tally(*lane, now);
     if (!lane->is_unconfirmed()) continue;
     lane->window.wait(now);

@@ -1,7 +1,6 @@
 #include "core/peer/node_service.h"
 
 #include "core/base/check.h"
-#include "core/base/reason.h"
 #include "core/base/timers/leases.h"
 #include "core/engine/move_report.h"
 #include "core/engine/replaced_stores.h"
@@ -29,26 +28,6 @@ void describe_other_owners(CallRouter& router, Greeting& greeting) {
   greeting.has_only_one_owner = others.empty();
 }
 
-// See Greeting::clock.
-std::uint64_t clock_of(const ServiceParts& parts) {
-  return std::chrono::floor<std::chrono::microseconds>(parts.node.turn.mono.time_since_epoch())
-      .count();
-}
-
-// Takes the time that a request has spent on its way off its timeout.
-Result<void> apply_deadline(const ServiceParts& parts, call::Publish& event) {
-  if (event.deadline == 0) return {};
-  const auto now = clock_of(parts);
-  if (event.deadline <= now) {
-    return fail(Code::kTimeout, Reason::kArrivedLate,
-                "the request reached node " + parts.node.config.name +
-                    " after its timeout, and was not delivered");
-  }
-  const auto millis_left = (event.deadline - now - 1) / 1000 + 1;
-  event.patience = Millis(std::min<std::uint64_t>(event.patience.count(), millis_left));
-  return {};
-}
-
 Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& call) {
   const PeerConfig& config = parts.node.config;
   Greeting greeting{.id = config.id,
@@ -61,7 +40,7 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::Hello& cal
                     .lan = config.lan,
                     .security = std::string(trust::mode_name(config.security)),
                     .admitted_users = config.admitted_users,
-                    .clock = clock_of(parts)};
+                    .clock = call::clock_reading(parts.node.turn.mono)};
   parts.router.routing().describe_owner(call.set, greeting);
   if (call.asks_for_stores) {
     describe_other_owners(parts.router, greeting);
@@ -229,8 +208,6 @@ void NodeService::serve(Ticket ticket, call::Any& call) {
     } else if constexpr (std::is_same_v<Call, call::ReadActivity>) {
       parts_.router.close_call(ticket, read_activity(parts_, activity_, which.topics));
     } else if constexpr (std::is_same_v<Call, call::Publish>) {
-      if (auto in_time = apply_deadline(parts_, which); !in_time)
-        return parts_.router.close_call(ticket, fail(in_time.error()));
       std::string holder(holder_of(caller.identity));
       parts_.node.turn.act(box(ClientPublish{ticket, std::move(which), std::move(holder)}));
     } else if constexpr (Call::kServer == call::Server::kNode) {

@@ -102,6 +102,7 @@ class Peer final : private NodePort {
 
   void client_event(std::uint64_t subscription, const wire::ClientEventMessage& event);
   void client_lost(std::uint64_t subscription, std::uint64_t events) { router_.subscriptions().count_lost(subscription, events); }
+  void client_page_ended(std::uint64_t subscription) { router_.subscriptions().end_page(subscription); }
   void warn_client(std::uint64_t subscription, std::string_view text) { router_.subscriptions().warn(subscription, text); }
   // What became of a ClientPublish or a ServeCall. `rows` go to the store with this turn; the client hears of it once
   // they are on disk.

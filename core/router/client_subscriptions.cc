@@ -57,7 +57,21 @@ Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, std::string
     repeats = call.repeats;
     turn_.act(ClientChange{number, ClientChange::What::kRepeatLatest});
   }
+  if (call.events >= subscriptions_.at(number).page_end) open_page(number);
   return {};
+}
+
+void ClientSubscriptions::end_page(std::uint64_t subscription) {
+  const auto at = subscriptions_.find(subscription);
+  if (at == subscriptions_.end()) return;
+  at->second.awaits_receipt = true;
+  at->second.page_end = at->second.events;
+  at->second.client.empty() ? open_page(subscription) : compare(at->second.client, {});
+}
+
+void ClientSubscriptions::open_page(std::uint64_t number) {
+  if (std::exchange(subscriptions_.at(number).awaits_receipt, false))
+    turn_.act(ClientChange{number, ClientChange::What::kNextPage});
 }
 
 // Returns our number of a subscription that has no client yet.
@@ -117,6 +131,7 @@ void ClientSubscriptions::pause(std::uint64_t number) {
   const auto ends_at = subscriptions_.at(number).ends_at = turn_.mono + timers::kMissesCountedFor;
   paused_.emplace(ends_at, number);
   turn_.act(ClientChange{number, ClientChange::What::kPause});
+  open_page(number);
   if (paused_.size() > limits::kAbsentSubscribers) end(paused_.begin()->second);
 }
 
@@ -148,7 +163,8 @@ void ClientSubscriptions::compare(const Bytes& routing_id, const wire::ClientAli
   if (const auto client = clients_.find(routing_id); client != clients_.end()) {
     for (const auto& [theirs, ours] : client->second.subscriptions) {
       const Subscription& subscription = subscriptions_.at(ours);
-      known.all.push_back({theirs, subscription.events, subscription.repeats});
+      known.all.push_back(
+          {theirs, subscription.events, subscription.repeats, subscription.awaits_receipt});
     }
   }
   if (known.digest() == alive.subscriptions) return;

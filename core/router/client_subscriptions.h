@@ -32,6 +32,8 @@ class ClientSubscriptions final {
   // `subscription` is the number that ClientSubscribe has given.
   void send(std::uint64_t subscription, const wire::ClientEventMessage& event);
   void count_lost(std::uint64_t subscription, std::uint64_t events);
+  // Asks the client for a receipt of the events so far. ClientChange::What::kNextPage follows.
+  void end_page(std::uint64_t subscription);
   void warn(std::uint64_t subscription, std::string_view text);
 
   void heard(const Bytes& routing_id);
@@ -59,6 +61,8 @@ class ClientSubscriptions final {
     std::uint64_t events = 0;  // See wire::KnownSubscriptions.
     std::uint64_t repeats = 0;
     MonoTime ends_at = kNever;
+    bool awaits_receipt = false;
+    std::uint64_t page_end = 0;  // The count that the receipt must reach.
   };
   struct Client {
     MonoTime heard{};
@@ -70,6 +74,7 @@ class ClientSubscriptions final {
   Result<std::uint64_t> add(const Client& client, call::Subscribe& call);
   Result<void> make_room(const std::string& holder, std::size_t bytes);
   void take_from_client(std::uint64_t number);
+  void open_page(std::uint64_t number);
   void pause(std::uint64_t number);
   void end(std::uint64_t number);
 

@@ -144,7 +144,7 @@ template <typename Large>
 using Boxed = std::shared_ptr<Large>;
 using CallNumber = std::uint64_t;
 struct ClientChange {
-  enum class What : std::uint8_t { kPause, kResume, kRepeatLatest };  // See EventMachine.
+  enum class What : std::uint8_t { kPause, kResume, kRepeatLatest, kNextPage };  // See EventPlane.
   std::uint64_t subscription = 0;
   What what = What::kPause;
 };

@@ -33,8 +33,9 @@ bool decode(Reader& in, ClientAlive& alive) {
 std::uint64_t KnownSubscriptions::digest() const {
   constexpr std::uint64_t kOddFactor = 0x9E37'79B9'7F4A'7C15;
   std::uint64_t digest = 0;
-  for (const auto& [number, events, repeats] : all) {
+  for (const auto& [number, events, repeats, awaits_receipt] : all) {
     for (const auto part : {number, events, repeats}) digest = (digest + part + 1) * kOddFactor;
+    digest += awaits_receipt ? 1 : 0;
   }
   return digest;
 }
@@ -42,13 +43,14 @@ std::uint64_t KnownSubscriptions::digest() const {
 void encode(Bytes& bytes, const KnownSubscriptions& known) {
   Writer out(bytes);
   out.array(2).u64(number(Kind::kKnownSubscriptions)).array(known.all.size());
-  for (const auto& one : known.all) out.array(3).u64(one.number).u64(one.events).u64(one.repeats);
+  for (const auto& one : known.all)
+    out.array(4).u64(one.number).u64(one.events).u64(one.repeats).boolean(one.awaits_receipt);
 }
 
 bool decode(Reader& in, KnownSubscriptions& known) {
   for (auto left = in.array(limits::kClientSubscriptions); left > 0 && in.ok(); --left) {
-    if (in.array(3) != 3) in.fail();
-    known.all.push_back({in.u64(), in.u64(), in.u64()});
+    if (in.array(4) != 4) in.fail();
+    known.all.push_back({in.u64(), in.u64(), in.u64(), in.boolean()});
   }
   return in.ok();
 }

@@ -27,6 +27,7 @@ struct KnownSubscriptions {
     std::uint64_t number = 0;
     std::uint64_t events = 0;   // The events that the node has sent before this message, or has lost.
     std::uint64_t repeats = 0;  // As in call::Subscribe.
+    bool awaits_receipt = false;  // The node sends no more until a call::Subscribe names `events`.
   };
   std::vector<One> all;  // By ascending number.
 

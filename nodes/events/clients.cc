@@ -4,8 +4,10 @@
 #include <mutex>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/node.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 
@@ -87,7 +89,7 @@ Clients::Clients(EventPlane& plane, WithPeer with_peer, Post post)
 
 Clients::~Clients() {
   for (const auto& [subscription, registration] : registrations_) {
-    plane_.remove_registration(registration, /*wait=*/false);
+    plane_.remove_registration(registration.id, /*wait=*/false);
   }
 }
 
@@ -100,9 +102,10 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
       inner->with_peer([&](Peer& peer) { peer.client_lost(subscription, unreported->exchange(0)); });
     });
   };
-  const auto deliver = [inner = inner_, subscription = wanted.subscription, lose](const Event& event) {
+  const auto is_paused = std::make_shared<std::atomic<bool>>(false);
+  const auto deliver = [inner = inner_, subscription = wanted.subscription, lose, is_paused](const Event& event) {
     if (event.local) return;
-    if (inner->under_way.load() > limits::kLinkBytes) return lose(1);
+    if (*is_paused || inner->under_way.load() > limits::kLinkBytes) return lose(1);
     auto shared = std::make_shared<Copy>(copy(subscription, event));
     inner->under_way += shared->bytes();
     inner->before_post();
@@ -118,24 +121,32 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
       inner->with_peer([&](Peer& peer) { peer.warn_client(subscription, text); });
     });
   };
-  const auto added = plane_.add_registration(wanted.wanted, deliver, {}, {}, warn, lose);
+  const auto end_page = [inner = inner_, subscription = wanted.subscription] {
+    inner->post([inner, subscription] {
+      inner->with_peer([&](Peer& peer) { peer.client_page_ended(subscription); });
+    });
+  };
+  const auto added = plane_.add_registration(wanted.wanted, deliver, {}, {}, {warn, lose, end_page});
   if (!added) return fail(added.error());
-  registrations_.emplace(wanted.subscription, *added);
+  registrations_.emplace(wanted.subscription, Registered{*added, is_paused});
   return {};
 }
 
 void Clients::change(const ClientChange& change) {
   const auto found = registrations_.find(change.subscription);
   if (found == registrations_.end()) return;
-  if (change.what == ClientChange::What::kRepeatLatest) return plane_.repeat_latest(found->second, {});
-  plane_.set_paused(found->second, change.what == ClientChange::What::kPause);
+  const auto& [id, is_paused] = found->second;
+  if (change.what == ClientChange::What::kRepeatLatest) return plane_.repeat_latest(id, {});
+  if (change.what == ClientChange::What::kNextPage) return plane_.open_page(id);
+  *is_paused = change.what == ClientChange::What::kPause;
+  plane_.set_paused(id, *is_paused);
 }
 
 // A callback that runs at this moment may still post its event, which the Peer then ignores.
 void Clients::unsubscribe(const ClientUnsubscribe& unwanted) {
   const auto found = registrations_.find(unwanted.subscription);
   if (found == registrations_.end()) return;
-  plane_.remove_registration(found->second, /*wait=*/false);
+  plane_.remove_registration(found->second.id, /*wait=*/false);
   registrations_.erase(found);
 }
 
@@ -162,7 +173,16 @@ void Clients::request(const ClientPublish& wanted) {
       inner->with_peer([&](Peer& peer) { peer.served(ticket, body); });
     });
   };
-  plane_.request(event.topic, event.params, event.payload, event.patience,
+  auto timeout = event.patience;
+  if (event.deadline != 0) {
+    const auto now = call::clock_reading(mono_now());
+    if (event.deadline <= now) {
+      return done(fail(Code::kTimeout, Reason::kArrivedLate,
+                       "the request reached the client's node after its timeout, and was not delivered"));
+    }
+    timeout = Millis(std::min<std::uint64_t>(timeout.count(), (event.deadline - now - 1) / 1000 + 1));
+  }
+  plane_.request(event.topic, event.params, event.payload, timeout,
                  event.answers == call::Publish::Answers::kAll, done, {event.headers});
 }
 

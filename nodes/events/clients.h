@@ -31,18 +31,22 @@ class Clients final {
 
   // kInvalid, kFull: the client hears nothing then.
   Result<void> subscribe(const ClientSubscribe& wanted);
-  void change(const ClientChange& change);  // Pauses or resumes, or repeats the retained events.
+  void change(const ClientChange& change);
   void unsubscribe(const ClientUnsubscribe& unwanted);
   void publish(ClientPublish& wanted);
 
  private:
   struct Inner;
+  struct Registered {
+    RegistrationId id = 0;
+    std::shared_ptr<std::atomic<bool>> is_paused;  // Its events are then only counted, without a copy.
+  };
 
   void request(const ClientPublish& wanted);
 
   EventPlane& plane_;
   const std::shared_ptr<Inner> inner_;  // what callbacks still hold when this has ended
-  std::unordered_map<std::uint64_t, RegistrationId> registrations_;  // by subscription
+  std::unordered_map<std::uint64_t, Registered> registrations_;  // by subscription
 };
 
 }  // namespace headrace::runtime

@@ -73,7 +73,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   std::vector<std::pair<OnLoss, std::uint64_t>> losses;
   for (const auto& [id, events] : output.losses) {
     if (const auto at = runners_.find(id); at != runners_.end())
-      losses.emplace_back(at->second->on_loss, events);
+      losses.emplace_back(at->second->client.on_loss, events);
   }
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);
   tell_changes();

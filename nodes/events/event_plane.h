@@ -94,6 +94,13 @@ class EventPlane final : public EventPort {
   using Callback = std::function<void(const Event&)>;
   using Evaluate = std::function<bool(const Event&)>;
   using OnLoss = std::function<void(std::uint64_t events)>;  // Called on the loop. See EventMachine::Output.
+  // The hooks of a registration that stands for a client's subscription.
+  struct ForClient {
+    Evaluators::Warn warn;
+    OnLoss on_loss;
+    // The callback has had a page of retained events, and is not called again until open_page().
+    std::function<void()> on_page_end;
+  };
   using Done = std::function<void(Result<Published>)>;
   // Takes the frame if there is room for it; else leaves it alone and returns false.
   using Emit = std::function<bool(const NodeId&, Bytes& frame)>;
@@ -142,7 +149,8 @@ class EventPlane final : public EventPort {
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
                                           Evaluate evaluate = {},
                                           std::shared_ptr<EventQueue> buffer = {},
-                                          Evaluators::Warn warn = {}, OnLoss on_loss = {});
+                                          ForClient client = {});
+  void open_page(RegistrationId id);
   // See EventMachine.
   void set_paused(RegistrationId id, bool is_paused);
   void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost);
@@ -233,7 +241,9 @@ class EventPlane final : public EventPort {
 
     void act(const Event& event, std::optional<bool> verdict = {});
 
-    OnLoss on_loss HEADRACE_GUARDED_BY(&EventPlane::mutex_){};
+    ForClient client{};  // Constant once the registration has been added.
+    std::size_t page_bytes HEADRACE_GUARDED_BY(&EventPlane::mutex_) = 0;
+    bool awaits_page HEADRACE_GUARDED_BY(&EventPlane::mutex_) = false;
     const Callback callback;
     const Evaluate evaluate;  // may be empty
     const NamedFilter::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`

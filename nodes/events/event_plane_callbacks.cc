@@ -25,6 +25,7 @@ namespace {
 constexpr Millis kTurnTime{5};
 constexpr unsigned kTurnBatches = 16;
 constexpr std::size_t kCallbacksPerLook = 32;  // at the clock
+constexpr std::size_t kPageBytes = 4 << 20;    // of retained events, for a client
 constexpr Micros kQuick{100};                  // a callback that the loop may run itself
 
 }  // namespace
@@ -44,18 +45,18 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
                                                     Evaluate evaluate,
                                                     std::shared_ptr<EventQueue> buffer,
-                                                    Evaluators::Warn warn, OnLoss on_loss) {
+                                                    ForClient client) {
   auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
-  // A client, which passes `warn`, has warned its own user.
-  if (auto warning = warn ? std::nullopt : foreign_syntax_warning(wanted.topic))
+  // A client has warned its own user.
+  if (auto warning = client.warn ? std::nullopt : foreign_syntax_warning(wanted.topic))
     hooks_.note(warning->code, std::move(warning->text));
-  registration->reports_losses = on_loss != nullptr;
+  registration->reports_losses = client.on_loss != nullptr;
   auto question = registration->question;
   // A buffer without backpressure drops events itself, so its subscription does the warning.
   const bool warns_of_drops = has_default_buffer(wanted.overflow, wanted.queue.has_value()) &&
                               (!buffer || buffer->has_backpressure());
-  if (question) evaluate = evaluators_.for_registration(question, wanted.phase, std::move(warn));
+  if (question) evaluate = evaluators_.for_registration(question, wanted.phase, client.warn);
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   const auto id = machine_.add(std::move(*registration), hooks_.mono());
@@ -64,10 +65,18 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
       *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase,
                                     std::move(buffer)));
   runners_.at(*id)->warns_of_drops = warns_of_drops;
-  runners_.at(*id)->on_loss = std::move(on_loss);
+  runners_.at(*id)->client = std::move(client);
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
+}
+
+void EventPlane::open_page(RegistrationId id) {
+  Lock lock(mutex_);
+  const auto at = runners_.find(id);
+  if (at == runners_.end() || !std::exchange(at->second->awaits_page, false)) return;
+  lock.unlock();
+  hooks_.schedule(id);
 }
 
 void EventPlane::set_paused(RegistrationId id, bool is_paused) {
@@ -192,10 +201,13 @@ void EventPlane::shut() {
   Lock lock(mutex_);
   shut_ = true;
   std::vector<std::pair<RegistrationId, std::shared_ptr<EventQueue>>> buffers;
+  std::vector<RegistrationId> paged;
   for (const auto& [id, runner] : runners_) {
     if (runner->buffer) buffers.emplace_back(id, runner->buffer);
+    if (runner->awaits_page) paged.push_back(id);
   }
   lock.unlock();
+  for (const auto id : paged) open_page(id);
   // The close must not wait for a subscription that nobody reads.
   for (const auto& [id, buffer] : buffers) {
     if (buffer->stop_pausing()) resume(id);
@@ -251,7 +263,9 @@ void EventPlane::run(RegistrationId id) {
     last = now;
     const auto ended = runner->ended.load(std::memory_order_relaxed) - before;
     runner->quick = now - began <= kQuick * ended;
+    if (batch->origin.catches_up && runner->client.on_page_end && !shut_) runner->page_bytes += batch->charge;
     more = all && now < until && !runner->removed.load(std::memory_order_relaxed) &&
+           runner->page_bytes < kPageBytes &&
            !(runner->buffer && runner->buffer->must_pause());
     pass_drops(id, *runner);
     if (!all) {
@@ -271,8 +285,11 @@ void EventPlane::run(RegistrationId id) {
   }
   // Only a registration with a backlog gets here, so the others do not pay for the check.
   auto warning = first_drops(id, *runner);
+  const bool ends_page = runner->awaits_page = runner->page_bytes >= kPageBytes && !shut_;
+  if (runner->page_bytes >= kPageBytes) runner->page_bytes = 0;
   leave(lock);
   if (warning) hooks_.note(warning->code, std::move(warning->text));
+  if (ends_page) return runner->client.on_page_end();
   if (!runner->buffer || !runner->buffer->pause()) hooks_.schedule(id);
 }
 

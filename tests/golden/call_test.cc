@@ -87,7 +87,7 @@ TEST_CASE("Calls have the bytes of the specification") {
   CHECK(check_call("call_unsubscribe", call::Unsubscribe{8}).subscription == 8);
   check_bytes("client_alive", Kind::kClientAlive, ClientAlive{});
   check_bytes("client_alive_with_digest", Kind::kClientAlive, ClientAlive{KnownSubscriptions{{{0, 0, 0}}}.digest()});
-  check_bytes("known_subscriptions", Kind::kKnownSubscriptions, KnownSubscriptions{{{3, 5, 0}, {8, 0, 1}}});
+  check_bytes("known_subscriptions", Kind::kKnownSubscriptions, KnownSubscriptions{{{3, 5, 0, true}, {8, 0, 1}}});
   check_bytes("cancel_call", Kind::kCancelCall, CancelCall{5});
 }
 

@@ -14,11 +14,14 @@ class Evaluator final {
   explicit Evaluator(const LocalRegistration& registration)
       : where_(registration.where),
         phase_(registration.phase || registration.by_program),
+        is_selective_(registration.phase && !registration.count),
         every_(registration.every) {}
 
   // It acts on each event.
   bool trivial() const { return phase_ && where_.selects_all() && every_ == Nanos{0}; }
   bool acts(const SelectorInput& event, MonoTime now) const { return says(event, now) == phase_; }
+  // False only for an event that publishers do not count for this registration.
+  bool may_be_counted(const SelectorInput& event) const { return !is_selective_ || where_.selects(event); }
   // Its answer counts: the event found a place, or none and was dropped.
   void took(const SelectorInput& event, MonoTime now) {
     if (every_ > Nanos{0} && says(event, now)) next_ = every_ < kNever - now ? now + every_ : kNever;
@@ -31,6 +34,7 @@ class Evaluator final {
 
   Selector where_;
   bool phase_;
+  bool is_selective_;  // See interest_of().
   Nanos every_;
   MonoTime next_ = MonoTime::min();
 };

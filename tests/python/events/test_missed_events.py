@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+import textwrap
 import threading
 import time
 
@@ -87,6 +88,33 @@ def test_a_paused_subscriber_counts_each_event_that_it_has_missed(node, kind, wh
     assert dropped > 0 or kind == "client"
 
 
+def test_a_filter_function_does_not_hide_the_misses_of_its_selector(node):
+    code = """
+        import sys, time, headrace
+        host, seen = headrace.Node(join=sys.argv[1]), []
+        host.register("frame", seen.append, where="wanted", evaluate=lambda event: True)
+        everything = host.subscribe("frame")
+        print("ready", flush=True)
+        while everything.next(30).params["number"] < 299:
+            pass
+        print("warm", flush=True)
+        while len(seen) + host.registrations()[0].dropped < 200:
+            time.sleep(0.05)
+        print("counted", flush=True)
+    """
+    with Process([sys.executable, "-c", textwrap.dedent(code), node.endpoint]) as subscriber:
+        assert subscriber.line() == "ready"
+        wait_for(lambda: node.publish("frame", {"wanted": False, "number": 0}).destinations)
+        for number in range(300):
+            node.publish("frame", {"wanted": False, "number": number})
+        assert subscriber.line() == "warm"
+        subscriber.pause()
+        for _ in range(200):
+            node.try_publish("frame", {"wanted": True}, PAYLOAD)
+        subscriber.resume()
+        assert subscriber.line(60) == "counted"
+
+
 @pytest.mark.slow
 def test_a_new_subscription_does_not_inherit_the_misses_of_a_killed_client(pair):
     publisher, node = pair
@@ -114,6 +142,28 @@ def test_retained_events_that_a_buffer_drops_arrive_later(node, is_client, overf
         events = host.subscribe("state", latest=True, queue=3, overflow=overflow)
         time.sleep(0.2)
         assert sorted(events.next(30).params["room"] for _ in range(6)) == list(range(6))
+
+
+@pytest.mark.slow
+def test_a_paused_client_gets_a_large_retained_set_at_its_own_pace(node):
+    for room in range(3000):
+        node.publish(f"state.{room}", payload=bytes(60_000), retain=True)
+    code = """
+        import os, signal, sys, headrace
+        rooms = set()
+        events = headrace.connect(sys.argv[1]).subscribe("state", latest=True)
+        print("ready", flush=True)
+        os.kill(os.getpid(), signal.SIGSTOP)
+        while len(rooms) < 3000:
+            rooms.add(events.next(30).topic)
+        print("done", flush=True)
+    """
+    with Process([sys.executable, "-c", textwrap.dedent(code), node.endpoint]) as client:
+        assert client.line() == "ready"
+        time.sleep(1)
+        assert node.registrations()[0].acted < 1000
+        client.resume()
+        assert client.line(120) == "done"
 
 
 def test_a_subscription_that_keeps_up_causes_no_warning(node, caplog):
