@@ -64,8 +64,8 @@ def test_a_client_is_warned_of_an_evaluator_that_nobody_offers(node, caplog):
 
 
 @pytest.mark.ci
-def test_a_subscription_survives_a_pause_after_which_the_node_has_forgotten_it():
-    with Daemon() as daemon, headrace.connect(daemon.endpoint) as client:
+def test_a_subscription_survives_a_pause_after_which_the_node_has_forgotten_it(tmp_path):
+    with Daemon("--data", tmp_path) as daemon, headrace.connect(daemon.endpoint) as client:
         events = client.subscribe("t")
         daemon.pause()
         time.sleep(12)  # The node drops a client after 10 s of silence.

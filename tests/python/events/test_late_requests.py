@@ -6,14 +6,15 @@ from processes import Daemon
 from waiting import wait_for
 
 
-def test_a_request_that_waits_for_the_paused_node_of_its_client_does_not_start():
+def test_a_request_that_waits_for_the_paused_node_of_its_client_does_not_start(tmp_path):
     seen = []
 
     def obey(event):
         seen.append(event.params["command"])
-        event.reply()
+        if seen[-1] != "look":
+            event.reply()
 
-    with Daemon() as daemon, headrace.Node(join=daemon.endpoint) as valve:
+    with Daemon("--data", tmp_path) as daemon, headrace.Node(join=daemon.endpoint) as valve:
         valve.on("valve")(obey)
         with headrace.connect(daemon.endpoint) as client:
             wait_for(lambda: client.publish("valve", {"command": "look"}) and seen)
