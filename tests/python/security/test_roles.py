@@ -200,8 +200,7 @@ def test_a_stranger_adds_no_job(cluster: Cluster, tmp_path: Path) -> None:
 
 
 def test_each_role_finds_the_default_node_by_its_name(cluster: Cluster) -> None:
-    with headrace.connect(cluster.endpoint, credential=str(cluster.credential("admin"))) as client:
-        name = client.node_name
+    name = next(one.name for one in cluster.worker.members() if one.endpoint == cluster.endpoint)
     for credential in ("admin", "shop"):
         done = cluster.run(credential, "pub", "sensor.door", "--node", name)
         assert done.returncode == 0, done.stderr
