@@ -8,8 +8,6 @@
 #include <cstdint>
 #include <cstring>
 
-#include "transport/system/tcp.h"
-
 namespace headrace::runtime {
 namespace {
 
@@ -61,17 +59,18 @@ bool make_private(char* base, const PageRange& pages, std::string_view writable)
 }
 
 // See the kernel's Documentation/admin-guide/mm/pagemap.rst.
-bool is_unwritten(const char* address, std::size_t size) {
+bool PageMap::is_unwritten(const char* address, std::size_t size) {
+  if (forks_ != transport::forks()) return false;
   constexpr std::uint64_t kPresentOrSwapped = 3ULL << 62, kOfFile = 1ULL << 61;
   std::vector<std::uint64_t> entries(size / page_bytes());
   const auto first = reinterpret_cast<std::uintptr_t>(address) / page_bytes();
   const auto bytes = static_cast<ssize_t>(entries.size() * sizeof entries[0]);
-  const transport::Descriptor map(::open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC));
+  if (!file_) file_ = transport::Descriptor(::open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC));
   const auto shows_file = [](std::uint64_t entry) {
     return (entry & kPresentOrSwapped) == 0 || (entry & kOfFile) != 0;
   };
-  return ::pread(map.get(), entries.data(), bytes, static_cast<off_t>(first * sizeof entries[0])) ==
-             bytes &&
+  return ::pread(file_.get(), entries.data(), bytes,
+                 static_cast<off_t>(first * sizeof entries[0])) == bytes &&
          std::ranges::all_of(entries, shows_file);
 }
 

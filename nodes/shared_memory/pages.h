@@ -7,6 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "transport/system/forks.h"
+#include "transport/system/tcp.h"
+
 namespace headrace::runtime {
 
 // Offsets from the beginning of a mapping.
@@ -15,7 +18,7 @@ struct PageRange {
   std::size_t end = 0;
 
   std::size_t size() const { return end - begin; }
-  bool operator==(const PageRange&) const = default;
+  auto operator<=>(const PageRange&) const = default;
 };
 
 std::size_t page_floor(std::size_t offset);
@@ -34,7 +37,16 @@ void unmap_except(char* base, const std::vector<PageRange>& mapped,
 // A write in the instant between that comparison and the replacement is lost.
 bool make_private(char* base, const PageRange& pages, std::string_view writable = {});
 
-// Whether all pages of this private mapping still show the file. False if the kernel does not say.
-bool is_unwritten(const char* address, std::size_t size);
+// The kernel's page table of this process. It stays open, because opening costs more than a query.
+class PageMap final {
+ public:
+  // Whether all pages of this private mapping still show the file. False if the kernel does not say,
+  // and in a forked child.
+  bool is_unwritten(const char* address, std::size_t size);
+
+ private:
+  const unsigned forks_ = transport::forks();
+  transport::Descriptor file_;
+};
 
 }  // namespace headrace::runtime

@@ -327,7 +327,7 @@ void PoolFile::set_departed() {
 
 std::optional<PayloadView> PoolFile::private_view(const PayloadView& view) {
   const BytesView bytes = view.bytes();
-  if (bytes.size() < limits::kSharedMappedBytes) return std::nullopt;
+  if (bytes.size() < limits::kSharedPayloadBytes) return std::nullopt;
   std::unique_lock lock(registry().mutex);
   // A departed pool has unmapped some of its range, and other memory may be there now.
   const auto found = std::ranges::find_if(registry().files, [&](const PoolFile* file) {

@@ -56,7 +56,7 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
   void set_departed();
 
   // Returns the same bytes in pages whose changes nobody else sees. Returns nothing if `view` is in
-  // no pool, or if a copy is faster.
+  // no pool.
   static std::optional<PayloadView> private_view(const PayloadView& view);
 
  private:

@@ -14,9 +14,6 @@
 namespace headrace::runtime {
 namespace {
 
-constexpr std::size_t kUnusedMappings =
-    32;  // More than the large payloads in a window and a queue.
-
 // A mapping would keep the locks of `pool` alive, so the mapping gets a descriptor of its own.
 char* map_privately(int pool, const PageRange& pages) {
   const auto path = "/proc/self/fd/" + std::to_string(pool);
@@ -30,32 +27,23 @@ char* map_privately(int pool, const PageRange& pages) {
 
 char* PrivateMappings::take(int pool, const PageRange& pages, const PayloadView& block) {
   if (is_detached_) return nullptr;
-  const auto kept = std::ranges::find(unused_, pages, &Unused::pages);
-  char* address = kept == unused_.end() ? nullptr : take_unused(kept);
-  if (address == nullptr) address = map_privately(pool, pages);
+  const auto kept = unused_.extract(pages);
+  if (kept) unused_bytes_ -= pages.size();
+  char* const address = kept ? kept.mapped() : map_privately(pool, pages);
   if (address != nullptr) used_.emplace(address, Used{pages, block});
-  return address;
-}
-
-char* PrivateMappings::take_unused(std::vector<Unused>::iterator unused) {
-  char* const address = unused->address;
-  unused_bytes_ -= unused->pages.size();
-  unused_.erase(unused);
   return address;
 }
 
 PayloadView PrivateMappings::give_back(char* address) {
   Used used = std::move(used_.extract(address).mapped());
-  if (is_detached_ || !is_unwritten(address, used.pages.size())) {
-    has_writers_ = true;
+  const bool is_unwritten = !is_detached_ && page_map_.is_unwritten(address, used.pages.size());
+  has_writers_ = has_writers_ || !is_unwritten;
+  if (is_unwritten && !unused_.contains(used.pages)) {
+    trim_unused(limits::kSharedKeptPayloads - 1);
+    unused_.emplace(used.pages, address);
+    unused_bytes_ += used.pages.size();
+  } else {
     ::munmap(address, used.pages.size());
-    return std::move(used.block);
-  }
-  unused_.push_back({used.pages, address});
-  unused_bytes_ += used.pages.size();
-  while (unused_.size() > kUnusedMappings || unused_bytes_ > limits::kSharedKeptBytes) {
-    const auto size = unused_.front().pages.size();
-    ::munmap(take_unused(unused_.begin()), size);
   }
   return std::move(used.block);
 }
@@ -65,7 +53,7 @@ std::vector<PayloadView> PrivateMappings::detach() {
   unmap_unused();
   std::vector<PayloadView> blocks;
   for (const auto& [address, used] : used_)
-    has_writers_ = has_writers_ || !is_unwritten(address, used.pages.size());
+    has_writers_ = has_writers_ || !page_map_.is_unwritten(address, used.pages.size());
   if (has_writers_) return blocks;
   for (auto& [address, used] : used_) {
     const BytesView payload = used.block.bytes();
@@ -82,9 +70,13 @@ bool PrivateMappings::has_blocks() const {
                              [](const auto& one) { return !one.second.block.bytes().empty(); });
 }
 
-void PrivateMappings::unmap_unused() {
-  for (const Unused& one : std::exchange(unused_, {})) ::munmap(one.address, one.pages.size());
-  unused_bytes_ = 0;
+// A publisher prefers low addresses, so the highest go first.
+void PrivateMappings::trim_unused(std::size_t most) {
+  while (unused_.size() > most || unused_bytes_ > limits::kSharedKeptBytes) {
+    const auto last = unused_.extract(std::prev(unused_.end()));
+    unused_bytes_ -= last.key().size();
+    ::munmap(last.mapped(), last.key().size());
+  }
 }
 
 }  // namespace headrace::runtime

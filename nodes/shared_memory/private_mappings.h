@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <unordered_map>
 #include <vector>
 
@@ -27,23 +28,19 @@ class PrivateMappings final {
   // write during that move could be lost, so a program that has ever written keeps its blocks.
   std::vector<PayloadView> detach();
   bool has_blocks() const;  // Whether a mapping in use still shows the file.
-  void unmap_unused();
+  void unmap_unused() { trim_unused(0); }
 
  private:
   struct Used {
     PageRange pages;
     PayloadView block;
   };
-  struct Unused {
-    PageRange pages;
-    char* address = nullptr;
-  };
-
-  char* take_unused(std::vector<Unused>::iterator unused);
+  void trim_unused(std::size_t most);
 
   std::unordered_map<char*, Used> used_;
+  std::map<PageRange, char*> unused_;
   std::size_t unused_bytes_ = 0;
-  std::vector<Unused> unused_;  // The oldest first.
+  PageMap page_map_;
   bool is_detached_ = false;
   bool has_writers_ = false;
 };

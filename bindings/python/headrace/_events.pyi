@@ -27,7 +27,7 @@ class Event:
 
     @property
     def view(self) -> memoryview:
-        """The payload as a read-only `memoryview`. A shared payload from 128 KiB is not copied.
+        """The payload as a read-only `memoryview`. A payload in shared memory is not copied.
 
         The view stays valid while you reference it, also after the node has closed or the publisher
         has died. `numpy.frombuffer(event.view)` makes an array without a copy.

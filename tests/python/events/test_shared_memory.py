@@ -124,7 +124,7 @@ def test_a_kept_event_does_not_keep_the_pool_of_a_departed_publisher(end, size):
         while not shared(node):
             publisher.tell("publish")
             kept = events.next(20)
-        if size > 128 << 10:
+        if size > 100_000:  # The smaller event is kept without a view.
             assert kept.view[0] == ord("a")
         assert pool in Path("/proc/self/maps").read_text()
         publisher.kill() if end == "kill" else publisher.stdin.close()

@@ -36,6 +36,8 @@ def snapshots_contents(*, uses_loans: bool = False) -> Callable[[_Method], _Meth
             headers: Any = None,
             **options: Any,
         ) -> Any:
+            if params is None and headers is None and type(payload) is bytes and not options:
+                return method(self, topic, None, payload, timeout)
             try:
                 if params is not None:
                     params = _snapshot_params(params)

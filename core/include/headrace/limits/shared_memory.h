@@ -7,8 +7,6 @@ namespace headrace::limits {
 
 // The smallest payload that uses shared memory. A smaller payload is faster in a frame.
 inline constexpr std::size_t kSharedPayloadBytes = 32 << 10;
-// The smallest payload that Python maps privately. A smaller payload is faster to copy.
-inline constexpr std::size_t kSharedMappedBytes = 128 << 10;
 // The largest pool of a node: all backlogs, and what a subscriber may keep.
 inline constexpr std::size_t kSharedPoolBytes = 512 << 20;
 // The smallest pool. Memory is reserved in steps of this size.
