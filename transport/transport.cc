@@ -265,8 +265,11 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
     // Only the body has the connection's properties after a poll.
     const auto checked = acceptor_->check(lane, *from, body, woke_at_);
     if (!checked) continue;
-    if (checked->first && lane == Lane::kControl && from->node())
-      dealers_.met(property_of(body, "Peer-Address"));
+    if (checked->first && lane == Lane::kControl && from->node()) {
+      const auto source = property_of(body, "Peer-Address");
+      dealers_.met(source);
+      events.on_connected(*from->node(), source);
+    }
     count_received(body.size());
     events.on_frame(lane, *from, Frame(std::move(body)), checked->origin);
     if (frames == 0 && was_empty && lane == Lane::kData && events.in_a_hurry()) return false;

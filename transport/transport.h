@@ -101,6 +101,8 @@ class TransportEvents {
   virtual void on_room(LinkId link, Lane lane) = 0;
   // A control connection from that node, client or leaf has ended: its process, or just its need for one.
   virtual void on_ended(const RoutingId& /*peer*/) {}
+  // The first frame has come over a control connection of this node, from the numeric address `source`.
+  virtual void on_connected(const NodeId& /*node*/, std::string_view /*source*/) {}
   // At a leaf: the first frame has come over a new connection of this link. on_frame() follows.
   virtual void on_answered(LinkId /*link*/) {}
   // A log message, for example about a peer that was refused.

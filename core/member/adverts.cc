@@ -96,6 +96,8 @@ void Adverts::begin_waiting() {
 }
 
 void Adverts::ask(const MemberRecord& member, Pull& pull) {
+  const MemberRecord* guide = pull.tries == 0 && member.about().hosts.size() > 1 ? shared_.table.find(guide_) : nullptr;
+  if (guide != nullptr && guide->live() && guide_ != shared_.self_id) return request(member, *guide, pull);
   // Either may be the one that is out of reach.
   if (pull.tries % 2 == 1) {
     const auto others = shared_.table.sample(shared_.random, 1, [&](const MemberRecord& m) {

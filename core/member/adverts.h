@@ -26,6 +26,10 @@ class Adverts final {
   // A new life: what the former one said is void.
   void forget(NodeId id);
 
+  // While `member` is set, it is asked first for the adverts of members with several addresses. A
+  // newcomer can take a second to find the right address, and knows that it reaches this member.
+  void set_guide(const NodeId& member) { guide_ = member; }
+
   void on_get(NodeId from, const wire::AdvertGet& get);
   // The version that is complete with this message, if one is. It may be above the one that was
   // known to exist.
@@ -69,6 +73,7 @@ class Adverts final {
   std::size_t memory_ = 0;              // of held_, the own one apart
   Pulls pulls_;                         // under way
   std::map<NodeId, unsigned> waiting_;  // of their turn; how often each was tried
+  NodeId guide_;
   bool full_ = false;
 };
 

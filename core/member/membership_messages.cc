@@ -124,7 +124,9 @@ void Membership::on(NodeId from, const SyncNeed& need) {
 }
 
 void Membership::on(NodeId from, const SyncState& state) {
+  if (!has_view_) adverts_.set_guide(from);
   learn(state.updates);
+  adverts_.set_guide({});
   const MemberRecord* member = shared_.table.find(from);
   if (member == nullptr) return;
   compared_ = compared_ || state.last;

@@ -172,6 +172,9 @@ class Loop final : private transport::TransportEvents {
   void on_room(transport::LinkId link, wire::Lane lane) override;
   void on_ended(const transport::RoutingId& peer) override;
   void on_answered(transport::LinkId link) override;
+  void on_connected(const NodeId& node, std::string_view source) override {
+    if (links_) links_->addresses().on_connected(node, source, mono_now());
+  }
   void on_note(Note&& note) override { act(note); }
   void on_revocation(BytesView revocation) override;
   void on_readable(int) override { discovery_.ready(); }

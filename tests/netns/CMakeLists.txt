@@ -29,4 +29,4 @@ headrace_network_checks(leaves.py leaf_nat_plain leaf_nat_secure leaf_blocked_po
 headrace_network_checks(far_away.py far_away_events far_away_plain far_away_secure)
 
 # Machines with a cable and Wi-Fi.
-headrace_network_checks(two_networks.py sensor_networks pulled_cable)
+headrace_network_checks(two_networks.py sensor_networks one_event pulled_cable)

@@ -8,9 +8,17 @@ from network import Network, run
 
 # isort: split
 from harness import main
+from resident import TOPIC
 from waiting import wait_for
 
 CABLE = "192.168.1"
+ONE_EVENT = f"""
+import headrace
+with headrace.Node(lan=True, insecure=True) as node:
+    node.wait_listener("{TOPIC}.event.script", 20)
+    published = node.publish("{TOPIC}.event.script", None, b"", 20, {{"at": "0"}})
+    print(published.destinations, published.dropped)
+"""
 
 
 def ip(site: Site, number: int, *commands: str) -> None:
@@ -49,6 +57,24 @@ def sensor_networks(site: Site) -> None:
     site.check_events()
 
 
+def one_event(site: Site) -> None:
+    """A script publishes once. Only the third machine is reached at the first guess."""
+    for machine in site.machines:
+        ip(site, machine.number, "link set eth0 down", "link set eth0 name wlan0 up")
+    for machine in site.machines[:2]:
+        ip(
+            site,
+            machine.number,
+            "link add cable up type veth peer name sensor",
+            "link set sensor up",
+            f"address add {CABLE}.{machine.number}/24 dev cable",
+        )
+    exchange([one.resident({"insecure": True}, events=True) for one in site.machines[1:]])
+    for _ in range(6):
+        reached = run(*site.machines[0].prefix(), sys.executable, "-c", ONE_EVENT)
+        assert reached.split() == ["2", "0"], reached
+
+
 def pulled_cable(site: Site) -> None:
     """The link keeps its carrier, as when a switch fails, so only the pings show the failure."""
     first, second = (machine.number for machine in site.machines)
@@ -77,6 +103,7 @@ def pulled_cable(site: Site) -> None:
 NETWORK = functools.partial(Network, nodes=2)
 CHECKS = {
     "sensor_networks": on_machines(sensor_networks, NETWORK),
+    "one_event": on_machines(one_event, functools.partial(Network, nodes=3)),
     "pulled_cable": on_machines(pulled_cable, NETWORK),
 }
 

@@ -27,6 +27,7 @@ void AddressBook::Member::announce(const std::vector<std::string>& hosts) {
     const auto known = std::ranges::find(before, host, &Address::host);
     Address& address = addresses.emplace_back(known == before.end() ? Address{host} : *known);
     address.is_announced = true;
+    address.has_sent_beacon |= host == source;
     address.missed_pings = 0;
   };
   add(first.host);
@@ -64,6 +65,7 @@ bool AddressBook::could_replace(Member& member, const Address& address) const {
   if (address.is_doubted())
     return member.is_in_question &&
            (!chosen.is_doubted() || address.missed_pings < chosen.missed_pings);
+  if (address.is_proven() && !chosen.is_proven() && !seeds_.contains(chosen.host)) return true;
   // Where beacons pass, a silent address probably belongs to another network.
   return member.is_in_question ||
          (is_better(address, chosen) && (address.has_sent_beacon || !chosen.has_sent_beacon));
@@ -103,6 +105,7 @@ void AddressBook::reset(const NodeId& node) {
   const auto found = members_.find(node);
   if (found == members_.end()) return;
   found->second.chosen.clear();
+  found->second.source.clear();
   for (Address& address : found->second.addresses)
     address = {address.host, address.path, address.is_announced};
 }
@@ -131,10 +134,22 @@ void AddressBook::check(const NodeId& node, MonoTime now) {
                                             : question(node, *member, now);
 }
 
-void AddressBook::on_beacon(const NodeId& node, const std::string& host, MonoTime now) {
+// For a node that may never become a member.
+AddressBook::Member& AddressBook::member_for(const NodeId& node) {
   if (members_.size() >= 2 * limits::kMembers)
     std::erase_if(members_, [](const auto& entry) { return entry.second.first.host.empty(); });
-  Member& member = members_[node];
+  return members_[node];
+}
+
+void AddressBook::on_connected(const NodeId& node, std::string_view source, MonoTime now) {
+  constexpr std::string_view kMapped = "::ffff:";  // How a socket for both families shows IPv4.
+  Member& member = member_for(node);
+  member.source = source.substr(source.starts_with(kMapped) ? kMapped.size() : 0);
+  if (member.find(member.source) != nullptr) on_beacon(node, std::string(member.source), now);
+}
+
+void AddressBook::on_beacon(const NodeId& node, const std::string& host, MonoTime now) {
+  Member& member = member_for(node);
   if (member.find(host) == nullptr) {
     if (member.addresses.size() >= kAddressesOfMember) return;
     member.addresses.push_back({host});
@@ -182,10 +197,11 @@ const AddressBook::Address* AddressBook::on_knock(const NodeId& node, Member& me
     return nullptr;
   }
   if (!has_answered || !could_replace(member, address)) return nullptr;
-  if (!member.is_in_question) return &address;
+  const Address& chosen = *member.find(member.chosen);
+  if (!member.is_in_question || (address.is_proven() && !chosen.is_proven())) return &address;
   const Address* standby = member.find(member.standby);
   if (standby == nullptr || is_better(address, *standby)) member.standby = address.host;
-  knock(node, member, *member.find(member.chosen), now);
+  knock(node, member, chosen, now);
   return nullptr;
 }
 

@@ -37,6 +37,8 @@ class AddressBook final {
   // Checks all addresses, or only the better ones if the chosen address is proven.
   void check(const NodeId& node, MonoTime now);
   void on_beacon(const NodeId& node, const std::string& host, MonoTime now);
+  // The member has connected from `source`. If it announces that address, that counts like a beacon.
+  void on_connected(const NodeId& node, std::string_view source, MonoTime now);
   void on_ping(const NodeId& node, MonoTime sent_at, bool is_answered, MonoTime now);
   void on_interfaces_changed(MonoTime now);
   // Behind NAT, a leaf's own network may have the same numbers as a network of the store. So an
@@ -74,12 +76,14 @@ class AddressBook final {
     bool is_in_question = false;       // The chosen address may have failed.
     std::string standby{};             // It has answered while the chosen address is being checked.
     MonoTime chosen_at{};
+    std::string source{};  // Of its last connection.
 
     Address* find(const std::string& host);
     void announce(const std::vector<std::string>& hosts);
     void find_paths(const LocalNetworks& networks);
   };
 
+  Member& member_for(const NodeId& node);
   Member* with_a_choice(const NodeId& node);
   bool is_better(const Address& one, const Address& other) const;
   bool could_replace(Member& member, const Address& address) const;
