@@ -48,6 +48,7 @@ bool EventQueue::is_full() const {
 void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
   // These end after the lock, because the end of a request calls the node.
   std::vector<std::shared_ptr<runtime::Handling>> dropped_requests;
+  const MonoTime expires = event.handling ? event.handling->expires() : kNever;
   std::unique_lock lock(mutex_);
   if (closed_) return;
   if (!readers_.empty()) {
@@ -58,7 +59,7 @@ void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
   }
   if (overflow_ == Overflow::kDropNewest && !fits(bytes)) return count_overflow(event);
   events_.push(
-      {std::move(event), bytes}, [&] { return fits(bytes); },
+      {std::move(event), bytes, expires}, [&] { return fits(bytes); },
       [&](const Entry& old) {
         bytes_ -= old.bytes;
         count_overflow(old.event);
@@ -117,7 +118,7 @@ std::uint64_t EventQueue::read(Reader reader) {
   Result<std::optional<ReceivedEvent>> event;
   if (forks_ != transport::forks()) {
     event = of_parent_process();
-  } else if (std::unique_lock lock(mutex_); closed_ || !events_.empty()) {
+  } else if (std::unique_lock lock(mutex_); has_news(lock)) {
     event = take(lock);
   } else {
     return readers_.emplace(++last_read_, std::move(reader)).first->first;
@@ -137,16 +138,31 @@ void EventQueue::cancel(std::uint64_t read, Error why) {
 Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
   if (forks_ != transport::forks()) return of_parent_process();
   std::unique_lock lock(mutex_);
-  runtime::wait_until(changed_, lock, runtime::deadline_after(runtime::mono_now(), timeout),
-                      [this] { return closed_ || !events_.empty(); });
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), timeout);
+  const auto is_ready = [this] { return closed_ || !events_.empty(); };
+  while (runtime::wait_until(changed_, lock, deadline, is_ready) && !has_news(lock)) {
+  }
   return take(lock);
 }
 
 Result<std::optional<ReceivedEvent>> EventQueue::poll() {
   if (forks_ != transport::forks()) return of_parent_process();
   std::unique_lock lock(mutex_);
+  has_news(lock);
   watched_ = events_.empty() && ready_;
   return take(lock);
+}
+
+// Whether take() has an event or an error. First drops the requests whose timeouts have passed.
+bool EventQueue::has_news(std::unique_lock<std::mutex>& lock) {
+  while (!events_.empty() && events_.front().expires != kNever && events_.front().expires <= runtime::mono_now()) {
+    ++missed_;
+    auto expired = take(lock);
+    if (lock) lock.unlock();
+    expired = {};  // The end of a request calls the node.
+    lock.lock();
+  }
+  return closed_ || !events_.empty();
 }
 
 Result<std::optional<ReceivedEvent>> EventQueue::take(std::unique_lock<std::mutex>& lock) {

@@ -281,6 +281,9 @@ Error CallSender::timeout_of(const OpenCall& call) const {
   }
   auto error = call.error(node().online, why);
   if (is_held && !call.sent) error.code = Code::kUnreachable;
+  // Like a node's request, which may have started too.
+  if (call.sent && call.request.replies_until != kNever)
+    error = {Code::kTimeout, "no reply in time: " + why};
   return error;
 }
 

@@ -13,6 +13,8 @@ namespace {
 
 using Answers = call::Publish::Answers;
 
+constexpr Millis kReplyInTransit{250};
+
 Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   if (event.options.local) {
     return fail(Code::kInvalid,
@@ -31,13 +33,14 @@ Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   if (!headers) return fail(headers.error());
   const auto timeout = std::clamp(event.timeout, Millis{0}, kLongestTimeout);
   // The timeout of a publish limits the wait for subscribers, which begins at the node.
-  const auto deadline = answers == Answers::kNone
-                            ? runtime::transfer_deadline(timeout + kAnswerTime)
-                            : runtime::fixed_deadline(timeout + kAnswerTime);
+  auto deadline = runtime::transfer_deadline(timeout + kAnswerTime);
+  // At its timeout, the node still has the collected replies to send.
+  const Millis grace = answers == Answers::kAll ? kAnswerTime : kReplyInTransit;
+  if (answers != Answers::kNone) deadline = runtime::fixed_deadline(timeout + grace);
   Request request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
                                 timeout, std::move(*headers), answers, event.options.retain},
                   deadline, timeout};
-  if (answers != Answers::kNone) request.replies_until = deadline.at() - kAnswerTime;
+  if (answers != Answers::kNone) request.replies_until = deadline.at() - grace;
   return request;
 }
 

@@ -45,7 +45,7 @@ class ReplyPath final {
 class Answering final : public Replier, public Handling {
  public:
   Answering(std::shared_ptr<ReplyPath> back, std::shared_ptr<Asked> asked)
-      : back_(std::move(back)), asked_(std::move(asked)) {}
+      : back_(std::move(back)), expires_(asked->until), asked_(std::move(asked)) {}
   ~Answering() override;
   Answering(const Answering&) = delete;
   Answering& operator=(const Answering&) = delete;
@@ -56,6 +56,7 @@ class Answering final : public Replier, public Handling {
   // Waits for a reply in progress.
   void finish(const std::optional<std::string>& failure) override;
   bool is_late(Nanos takes) override;
+  MonoTime expires() const override { return expires_; }
   // Leaves the request to the reader of an EventQueue. The end of the callback then has no effect,
   // and a reply that finds no room waits in the node instead of blocking its caller.
   void defer() { deferred_ = true; }
@@ -65,6 +66,7 @@ class Answering final : public Replier, public Handling {
   Result<void> send(BytesView params, BytesView payload, bool failed) HEADRACE_REQUIRES(mutex_);
 
   const std::shared_ptr<ReplyPath> back_;
+  const MonoTime expires_;
   transport::Mutex mutex_;
   std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // Null once the request is finished.
   std::atomic<bool> kept_{false};

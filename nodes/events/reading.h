@@ -22,6 +22,7 @@ class Handling {
   virtual void give_up(const std::string& failure) { finish(failure); }
   // Whether a handler that takes this long would finish after the requester has given up.
   virtual bool is_late(Nanos /*takes*/) { return false; }
+  virtual MonoTime expires() const { return kNever; }  // When the requester gives up.
 };
 
 // The registration that fills an EventQueue.

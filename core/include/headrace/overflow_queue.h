@@ -68,6 +68,7 @@ class OverflowQueue final {
     return item;
   }
   // What pop() gave, and nothing was pushed since that replaces it.
+  const Item& front() const { return items_.front(); }
   void put_back(Item item) {
     last_staying_.reset();
     items_.push_front(std::move(item));

@@ -116,6 +116,7 @@ class EventQueue final {
   struct Entry {
     ReceivedEvent event;
     std::size_t bytes;
+    MonoTime expires;  // The end of a request's timeout.
 
     std::string_view topic() const { return event.topic; }
   };
@@ -123,6 +124,7 @@ class EventQueue final {
   bool fits(std::size_t bytes) const;
   bool is_full() const;
   void count_overflow(const ReceivedEvent& event);
+  bool has_news(std::unique_lock<std::mutex>& lock);
   Result<std::optional<ReceivedEvent>> take(std::unique_lock<std::mutex>& lock);
 
   const Overflow overflow_;

@@ -1,4 +1,5 @@
 // `headrace request`: publishes an event and prints what is answered.
+#include <chrono>
 #include <iostream>
 
 #include "core/rows/hosts.h"
@@ -64,10 +65,13 @@ int run_request(const Arguments& arguments) {
   const auto payload = event_payload(options);
   if (!payload) return failure(payload.error());
 
+  const auto began = std::chrono::steady_clock::now();
   auto client = reach(options);
   if (!client) return ended(options, client.error());
+  const auto left = *timeout - std::chrono::floor<Millis>(std::chrono::steady_clock::now() - began);
   const auto replies =
-      ask(*client, options, event->params, *payload, *timeout, {.headers = event->headers});
+      left > Millis{0} ? ask(*client, options, event->params, *payload, left, {.headers = event->headers})
+                       : fail(Code::kTimeout, "the timeout passed while connecting, so the request was not sent");
   if (!replies && replies.error().code == Code::kTimeout) {
     failure(replies.error());
     return kNotInTime;
