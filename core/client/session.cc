@@ -143,8 +143,11 @@ void Session::take_revocations(Greeting& greeting, Actions& out) {
 
 void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   const std::string& previous = node().endpoints[std::exchange(moved_from_, node().at)];
-  if (!node().greeting.id.is_zero() && node().greeting.id != greeting.id)
-    subscriptions_.on_other_node();
+  if (const Greeting& last = node().greeting; !last.id.is_zero()) {
+    if (last.id != greeting.id) subscriptions_.on_other_node();
+    out.has_uncounted_gap = (last.id != greeting.id || last.incarnation != greeting.incarnation) &&
+                            subscriptions_.any_established();
+  }
   change_node(calls_, node(), previous, greeting, out.completions);
   failover_.on_offline();  // Nothing may be sent before send_all_again().
   sender_.close_batch(now);

@@ -43,6 +43,7 @@ struct Actions {
   std::optional<Error> refusal;  // All subscriptions have ended for this reason.
   std::vector<Event> events;
   std::vector<Subscriptions::Missed> missed;
+  bool has_uncounted_gap = false;      // Subscriptions continue at another or a restarted node.
   std::vector<std::string> warnings;   // The node's warnings about the evaluators of subscriptions.
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
   std::vector<Bytes> revocations;      // Keep them, and call set_revocations() if they are new.
@@ -68,6 +69,7 @@ class Session final {
   call::Subscribe remember_subscription(std::uint64_t number, Wanted wanted) {
     return subscriptions_.add(number, std::move(wanted));
   }
+  void on_subscribed(std::uint64_t number) { subscriptions_.on_established(number); }
   void forget_subscription(std::uint64_t number) { subscriptions_.remove(number); }
   void on_lost(std::uint64_t number, const std::vector<LostEvent>& lost) {
     subscriptions_.on_lost(number, lost);

@@ -14,6 +14,11 @@ EventId numbered(const EventId& id, std::uint64_t seq) {
   return id.low() == seq ? id : EventId::from_halves(id.high() ^ id.low(), 1);
 }
 
+// At the node, duplicates would use up a count.
+bool wants_repeats(const Wanted& wanted) {
+  return (wanted.latest || wanted.topic.starts_with("$sys")) && !wanted.count;
+}
+
 }  // namespace
 
 call::Subscribe Subscriptions::call_for(std::uint64_t number, const Entry& entry) const {
@@ -81,6 +86,8 @@ std::vector<call::Any> Subscriptions::compare(const wire::KnownSubscriptions& kn
       entry.has_lost = true;
     }
     if (is_known) entry.events = one->events;
+    // A new registration knows neither which topics were cleared meanwhile, nor which members changed.
+    if (!is_known && entry.is_established && wants_repeats(entry.wanted)) ++entry.repeats;
     if (!is_known || one->repeats < entry.repeats || one->awaits_receipt)
       calls.emplace_back(call_for(number, entry));
   }
@@ -90,8 +97,7 @@ std::vector<call::Any> Subscriptions::compare(const wire::KnownSubscriptions& kn
 std::vector<call::Any> Subscriptions::ask_for_repeats(MonoTime now) {
   std::vector<call::Any> calls;
   for (auto& [number, entry] : all_) {
-    // At the node, duplicates would use up a count.
-    if (!entry.wanted.latest || entry.wanted.count || now < entry.repeat_at) continue;
+    if (!wants_repeats(entry.wanted) || now < entry.repeat_at) continue;
     if (!std::exchange(entry.has_lost, false)) {
       entry.pause = {};
       continue;

@@ -7,6 +7,7 @@
 // Plain state, owned by the Session.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -31,6 +32,10 @@ class Subscriptions final {
 
   // Returns the call that makes the subscription at the node.
   call::Subscribe add(std::uint64_t number, Wanted wanted);
+  void on_established(std::uint64_t number) {
+    if (const auto found = all_.find(number); found != all_.end())
+      found->second.is_established = true;
+  }
   void remove(std::uint64_t number) { all_.erase(number); }
   void clear() { all_.clear(); }
   // An earlier node has counted the events that arrive at another node as missed, so the client must
@@ -38,6 +43,9 @@ class Subscriptions final {
   void on_other_node() { first_token_ += first_token_ != 0 ? std::uint64_t{1} << 32U : 0; }
   // Ends all subscriptions, and returns the calls that tell the node.
   std::vector<call::Any> end_all();
+  bool any_established() const {
+    return std::ranges::any_of(all_, [](const auto& one) { return one.second.is_established; });
+  }
   bool empty() const { return all_.empty(); }
   const Wanted* find(std::uint64_t number) const;
 
@@ -58,6 +66,7 @@ class Subscriptions final {
     Wanted wanted;
     std::uint64_t events = 0;  // The events that have arrived, or have been reported as missed.
     std::uint64_t repeats = 0;
+    bool is_established = false;  // A node has had the subscription.
     LatestSeen seen{};
     bool has_lost = false;  // Since the last repeat.
     Millis pause{};         // After that repeat.

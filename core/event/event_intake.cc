@@ -109,6 +109,7 @@ void EventIntake::evaluate(const Audience& audience, const EventOrigin& origin,
             event.payload.size(), id,          extras.headers};
   acting_.clear();
   for (Taker* taker : audience.takers) {
+    if (extras.is_of_client && taker->latest) taker->latest->note_of_client(event.topic, event.time);
     if (taker->group.empty() && taker->evaluator.acts(input_, now)) acting_.push_back(taker);
   }
   for (const auto group : extras.groups) {

@@ -308,8 +308,8 @@ class EventIntake final {
   void note_loss(const NodeId& publisher, std::uint64_t from);
   void lose_payloads(const Source& source, std::size_t count);
   void report_losses();
-  Placed place_latest(const EventOrigin& origin, const wire::EventMessage& event, RegistrationId id,
-                      MonoTime now);
+  Placed place_latest(const EventOrigin& origin, const wire::EventMessage& event,
+                      const wire::EventExtras& extras, MonoTime now);
   bool take_answer(const EventOrigin& origin, const wire::EventMessage& event);
   void take_in(Source& source, MonoTime now);
   bool take_in(Source& source, Pending& pending, MonoTime now);

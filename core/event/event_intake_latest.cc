@@ -6,19 +6,35 @@
 #include "core/event/event_intake.h"
 
 namespace headrace {
+namespace {
+
+bool is_news(LatestSeen& seen, const wire::EventMessage& event, EventId id, bool is_of_client) {
+  using enum LatestSeen::OfClient;
+  if (seen.has(event.topic, id)) return false;
+  const auto rank = is_of_client ? seen.note_of_client(event.topic, event.time) : kFirst;
+  if (rank == kOutdated) return false;
+  const bool is_tombstone = event.params.empty() && event.payload.empty();
+  if (!is_tombstone || rank == kNewest || seen.needs_tombstone(event.topic, id)) return true;
+  seen.note(event.topic, id);
+  return false;
+}
+
+}  // namespace
 
 // The publisher has decided that it is offered the event; whether it still stands there, and has had
 // nothing newer, shows here.
 EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin,
-                                              const wire::EventMessage& event, RegistrationId id,
-                                              MonoTime now) {
+                                              const wire::EventMessage& event,
+                                              const wire::EventExtras& extras, MonoTime now) {
+  const RegistrationId id = extras.latest;
   const auto standing = registrations_.offered(event.topic, 0);
   if (!standing || !std::binary_search(standing->begin(), standing->end(), id)) {
     return Placed::kTaken;
   }
   Taker& taker = takers_.at(id);
   const auto event_id = headrace::event_id(origin.node, origin.life, event.seq);
-  if (taker.latest && taker.latest->has(event.topic, event_id)) return Placed::kTaken;
+  if (taker.latest && !is_news(*taker.latest, event, event_id, extras.is_of_client))
+    return Placed::kTaken;
   EventOrigin own = origin;
   own.catches_up = true;
   return place({event.depth, {&taker}, false}, own, event, 0, now);  // as if it stood there alone
@@ -56,7 +72,7 @@ void EventIntake::repeat_latest(RegistrationId id, const std::vector<LostEvent>&
     if (latest->has(event.topic, own_id)) latest->on_evicted(event.node, event.topic, own_id);
   }
   if (!lost.empty()) return collect_losses(found->second);
-  *latest = {};
+  latest->forget_events();
   note_loss(self, 0);
   for (const auto& [node, source] : sources_) {
     if (source->member) note_loss(node, 0);

@@ -21,7 +21,7 @@ EventIntake::Placed EventIntake::place_special(const EventOrigin& origin,
                                                MonoTime now) {
   wire::EventExtras extras;
   decode_extras(event.extras, extras);
-  if (extras.latest != 0) return place_latest(origin, event, extras.latest, now);
+  if (extras.latest != 0) return place_latest(origin, event, extras, now);
   if (extras.request == 0) {
     return place(audience(event.topic, event.depth), origin, event, left, now);
   }

@@ -8,6 +8,7 @@
 #include "core/event/slow_news.h"
 #include "core/flow/period.h"
 #include "core/topic/system_topics.h"
+#include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
 #include "core/wire/kinds.h"
@@ -26,6 +27,17 @@ constexpr std::size_t kSystemWaiting = 1024;  // The most `$sys` events that wai
 template <typename T>
 void append(std::vector<T>& to, std::vector<T> more) {
   for (auto& one : more) to.push_back(std::move(one));
+}
+
+// The member whose state this event reports, if it is such an event.
+std::optional<NodeId> member_whose_state(std::string_view topic, BytesView params) {
+  if (!topic.starts_with("$sys.member.") || topic.ends_with(".advert")) return {};
+  const auto decoded = decode_params(params);
+  if (!decoded) return {};
+  const auto node = decoded->find("node");
+  if (!node || *node == nullptr) return {};
+  const auto id = (*node)->as_text().and_then(NodeId::parse);
+  return id ? std::optional(*id) : std::nullopt;
 }
 
 }  // namespace
@@ -161,6 +173,8 @@ void EventMachine::end_waits(MonoTime now) {
 }
 
 void EventMachine::publish_system(std::string_view topic, BytesView params, const Now& now) {
+  if (const auto member = member_whose_state(topic, params))
+    member_recap_.note(*member, topic, params);
   const auto route = system_.route(topic);
   if (!route || route->reach(self_.node) == 0) return;
   const wire::EventMessage event{
@@ -293,6 +307,20 @@ void EventMachine::place_latest(MonoTime now) {
 void EventMachine::remove(RegistrationId id) {
   if (const auto changed = intake_.remove(id)) apply(*changed);
   resume_due_ |= intake_.holds_back() || !local_.empty();
+}
+
+void EventMachine::repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost,
+                                 const Now& now) {
+  const LocalRegistration* registration = intake_.registrations().find(id);
+  if (registration == nullptr || !is_system_topic(registration->pattern.text()))
+    return intake_.repeat_latest(id, lost, self_.node);
+  if (!lost.empty()) return;
+  const Bytes extras = wire::encode_extras({.latest = id});
+  for (const auto& [member, topic, params] : member_recap_.items()) {
+    const wire::EventMessage event{
+        kSystemSeq | ++system_seq_, now.wall, topic, 0, params, {}, 0, extras};
+    place_local(std::make_shared<EventParcel>(event), now.mono);
+  }
 }
 
 void EventMachine::set_paused(RegistrationId id, bool is_paused, MonoTime now) {

@@ -25,6 +25,7 @@
 #include "core/event/event_intake.h"
 #include "core/event/event_router.h"
 #include "core/event/event_sender.h"
+#include "core/event/member_recap.h"
 #include "core/event/open_requests.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -135,10 +136,8 @@ class EventMachine final {
   // A paused registration is sent no events and claims none, but its misses are counted. It still
   // gets the events that arrive for others. It must have no group, and no topic under `$sys`.
   void set_paused(RegistrationId id, bool is_paused, MonoTime now);
-  // See EventIntake.
-  void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost) {
-    intake_.repeat_latest(id, lost, self_.node);
-  }
+  // See EventIntake. Without `lost`, a registration under `$sys` gets the states of the members again.
+  void repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost, const Now& now);
   // The next events for the registration's callback, without the requests that nobody waits for any
   // more. Call this until it returns nothing. Only then can the registration become runnable again.
   std::optional<EventBatch> next_batch(RegistrationId id, MonoTime now);
@@ -234,6 +233,7 @@ class EventMachine final {
   OpenRequests requests_;
   LatestFeed own_latest_;  // For this node's own registrations.
   Bytes answer_extras_;
+  MemberRecap member_recap_;
   std::deque<Local> local_;     // Events that wait for room in this node's registrations.
   MonoTime local_at_ = kNever;  // when to try again
   MonoTime own_tally_at_ = kNever;

@@ -25,7 +25,7 @@ LatestFeed::Find EventSender::latest_finder() const {
     if (numbers.empty()) return numbers;
     const auto condition = Condition::parse(interest.where, interest.phase);  // if it can't be read, its node decides
     std::erase_if(numbers, [&](std::uint64_t number) {
-      const wire::EventMessage& event = retained_.events().at(number)->event;
+      const wire::EventMessage& event = retained_.find(number)->event;
       if (event.seq < from || !router_.offers(interest, event.topic)) return true;
       wire::EventExtras extras;
       decode_extras(event.extras, extras);
@@ -41,15 +41,15 @@ LatestFeed::Find EventSender::latest_finder() const {
 
 std::shared_ptr<EventParcel> EventSender::next_latest(LatestFeed& feed) const {
   while (const auto owed = feed.take()) {
-    const auto at = retained_.events().find(owed->number);
-    if (at == retained_.events().end()) continue;
-    wire::EventMessage event = at->second->event;
+    const EventParcel* retained = retained_.find(owed->number);
+    if (retained == nullptr) continue;
+    wire::EventMessage event = retained->event;
     wire::EventExtras extras;
     decode_extras(event.extras, extras);
     extras.latest = owed->registration;
     const auto encoded = encode_extras(extras);
     event.extras = encoded;
-    return std::make_shared<EventParcel>(event, at->second->payload);
+    return std::make_shared<EventParcel>(event, retained->payload);
   }
   return nullptr;
 }

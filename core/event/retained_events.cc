@@ -17,6 +17,11 @@ void RetainedEvents::erase(std::string_view topic) {
   const Place place = std::move(at->second);
   by_topic_.erase(at);
   const auto bytes = place.event->second->size();
+  if (place.is_tombstone) {
+    tombstone_bytes_ -= bytes;
+    tombstones_.erase(place.event);
+    return;
+  }
   bytes_ -= bytes;
   topic_shares_.release(place.holder, 1);
   byte_shares_.release(place.holder, bytes);
@@ -32,7 +37,7 @@ void RetainedEvents::enforce(const Shares& shares, std::string_view newest) {
 void RetainedEvents::put(const wire::EventMessage& event, PayloadCopy payload,
                          std::string_view holder) {
   erase(event.topic);
-  if (event.params.empty() && event.payload.empty()) return;
+  if (event.params.empty() && event.payload.empty()) return put_tombstone(event);
   const auto kept = events_.emplace_hint(events_.end(), ++last_number_,
                                          std::make_shared<EventParcel>(event, std::move(payload)));
   const std::string_view topic = kept->second->event.topic;
@@ -48,6 +53,21 @@ void RetainedEvents::put(const wire::EventMessage& event, PayloadCopy payload,
   while (events_.size() > limits::kRetainedTopics || bytes_ > limits::kRetainedBytes) {
     erase(events_.begin()->second->event.topic);
   }
+}
+
+void RetainedEvents::put_tombstone(const wire::EventMessage& event) {
+  const auto kept = tombstones_.emplace_hint(tombstones_.end(), ++last_number_, std::make_shared<EventParcel>(event));
+  by_topic_.emplace(kept->second->event.topic, Place{kept, {}, true});
+  tombstone_bytes_ += kept->second->size();
+  while (tombstones_.size() > limits::kRetainedTopics || tombstone_bytes_ > limits::kTombstoneBytes)
+    erase(tombstones_.begin()->second->event.topic);
+}
+
+const EventParcel* RetainedEvents::find(std::uint64_t number) const {
+  for (const Events* kept : {&events_, &tombstones_}) {
+    if (const auto at = kept->find(number); at != kept->end()) return at->second.get();
+  }
+  return nullptr;
 }
 
 bool RetainedEvents::holds(const wire::EventMessage& event) const {

@@ -3,7 +3,8 @@
 //
 // Owned by EventSender. Plain state. At most limits::kRetainedTopics and limits::kRetainedBytes: then
 // what was published longest ago goes first. A limited credential that exceeds its share (see
-// Shares) loses its own oldest events.
+// Shares) loses its own oldest events. An event that clears a topic is kept as a *tombstone*, for
+// registrations that have missed it. Tombstones have their own limit, and count for no credential.
 #pragma once
 
 #include <cstddef>
@@ -26,10 +27,10 @@ class RetainedEvents final {
 
   RetainedEvents();
 
-  // Takes the place of the last one of its topic. One with neither parameters nor payload only
-  // takes that away. `payload`: a copy of it, if there is one; else it is made here.
+  // Takes the place of the last one of its topic. One with neither parameters nor payload
+  // becomes a tombstone. `payload`: a copy of it, if there is one; else it is made here.
   void put(const wire::EventMessage& event, PayloadCopy payload = {}, std::string_view holder = {});
-  const Events& events() const { return events_; }
+  const EventParcel* find(std::uint64_t number) const;  // Null if the event has gone.
   bool holds(const wire::EventMessage& event) const;
   // The numbers of the events that a valid `pattern` may match. Its words before the first wildcard
   // select them, so the cost does not depend on other topics.
@@ -39,19 +40,21 @@ class RetainedEvents final {
   struct Place {
     Events::iterator event;
     std::string holder;
+    bool is_tombstone = false;
   };
 
   void erase(std::string_view topic);
+  void put_tombstone(const wire::EventMessage& event);
   void enforce(const Shares& shares, std::string_view newest);
 
-  Events events_;
+  Events events_, tombstones_;
   std::map<std::string_view, Place> by_topic_;  // views into the events
   // The topics of the events that have a holder, by holder and number.
   std::map<std::pair<std::string, std::uint64_t>, std::string_view> by_holder_;
   std::uint64_t last_number_ = 0;
   Shares topic_shares_;
   Shares byte_shares_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, tombstone_bytes_ = 0;
 };
 
 }  // namespace headrace

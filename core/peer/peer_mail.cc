@@ -17,9 +17,9 @@ bool is_event_kind(wire::Kind kind) { return kind >= wire::Kind::kEvent && kind 
 bool is_call_kind(wire::Kind kind) { return kind == wire::Kind::kBlob || kind >= wire::Kind::kAnswer; }
 
 // A farewell, and the greeting of the next life, take the control lane. So they can overtake the last events.
-bool has_ended(const MemberRecord* member, Incarnation life) {
-  if (member == nullptr) return false;
-  return life < member->life->incarnation || (life == member->life->incarnation && member->state == MemberState::kLeft);
+// The first events after a pause can likewise overtake the news that a dead member is alive.
+bool takes_events(const MemberRecord* member, Incarnation life) {
+  return member != nullptr && life <= member->life->incarnation;
 }
 
 }  // namespace
@@ -77,14 +77,15 @@ void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView
       node_.membership.set_clock(now.wall.time_since_epoch() - now.mono.time_since_epoch());
       if (!node_.membership.receive(now.mono, head.sender, *message)) ++bad_frames_;
       if (this_life) router_.note_known_by(head.sender, head.sender_incarnation);
-    } else if (!this_life || !(known || (kind == wire::Kind::kEventFrame && has_ended(member, head.sender_incarnation)))) {
+    } else if (!this_life || !(known || (kind == wire::Kind::kEventFrame && takes_events(member, head.sender_incarnation)))) {
       ++strange_mail_;
     } else if (is_event_kind(kind)) {
       const char* end = frame.data() + frame.size();
       if (kind == wire::Kind::kEventFrame) {  // the rest of the frame is its events
         node_.events.receive(by_clock_of(head.sender, now), head.sender, head.sender_incarnation,
                              {message->data(), static_cast<std::size_t>(end - message->data())}, hold);
-        if (!known && !node_.is_live(head.sender)) node_.events.remove_leaving_member(head.sender);
+        const bool may_return = member != nullptr && member->state == MemberState::kDead && member->life->incarnation == head.sender_incarnation;
+        if (!known && !may_return && !node_.is_live(head.sender)) node_.events.remove_leaving_member(head.sender);
         return;
       }
       node_.events.receive(now, head.sender, head.sender_incarnation, *message, hold);

@@ -103,7 +103,7 @@ void Peer::follow(const MemberChanged& change) {
     intake_.on_dead(id);
     change.after == MemberState::kLeft ? node_.events.remove_leaving_member(id) : node_.events.remove_member(id);
   } else if (liveness == Liveness::kForgotten) {
-    if (change.before == MemberState::kLeft) node_.events.remove_leaving_member(id);
+    change.before == MemberState::kLeft ? node_.events.remove_leaving_member(id) : node_.events.remove_member(id);
     node_.events.forget_member(id);
     member_details_.forget(id);
     node_.owners.forget(id);

@@ -98,7 +98,7 @@ Result<std::uint64_t> ClientSubscriptions::add(const Client& client, call::Subsc
   subscription_shares_.take(client.holder, 1);
   byte_shares_.take(client.holder, bytes);
   const auto number = ++last_subscription_;
-  subscriptions_[number] = {{}, call.subscription, token, call.events, call.repeats};
+  subscriptions_[number] = {{}, call.subscription, token, call.events};
   if (token.number != 0) by_token_[token] = number;
   turn_.act(box(ClientSubscribe{number, std::move(call.wanted)}));
   return number;

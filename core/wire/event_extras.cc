@@ -17,6 +17,7 @@ constexpr std::uint64_t kAnswer = 4;
 constexpr std::uint64_t kLatest = 5;
 constexpr std::uint64_t kPatience = 6;
 constexpr std::uint64_t kVerdicts = 7;
+constexpr std::uint64_t kOfClient = 8;
 constexpr std::size_t kKeysMost = 64;
 
 // Of an answer.
@@ -51,7 +52,8 @@ Bytes encode_extras(const EventExtras& extras) {
   Bytes bytes;
   const auto& answer = extras.answer;
   const bool has[] = {!extras.groups.empty(), !extras.headers.empty(), extras.request != 0,
-                      answer.request != 0, extras.latest != 0, extras.patience != 0, !extras.verdicts.empty()};
+                      answer.request != 0, extras.latest != 0, extras.patience != 0, !extras.verdicts.empty(),
+                      extras.is_of_client};
   const auto keys = static_cast<std::size_t>(std::count(std::begin(has), std::end(has), true));
   if (keys == 0) return bytes;
   Writer out(bytes);
@@ -69,6 +71,7 @@ Bytes encode_extras(const EventExtras& extras) {
   if (has[4]) out.u64(kLatest).u64(extras.latest);
   if (has[5]) out.u64(kPatience).u64(extras.patience);
   if (has[6]) out.u64(kVerdicts).bin(extras.verdicts);
+  if (has[7]) out.u64(kOfClient).boolean(true);
   return bytes;
 }
 
@@ -84,6 +87,7 @@ bool decode_extras(BytesView bytes, EventExtras& extras) {
       case kLatest: extras.latest = in.u64(); break;
       case kPatience: extras.patience = in.u64(); break;
       case kVerdicts: extras.verdicts = in.bin(limits::kExtrasBytes); break;
+      case kOfClient: extras.is_of_client = in.boolean(); break;
       default: in.skip();
     }
   }

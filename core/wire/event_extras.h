@@ -34,6 +34,8 @@ struct EventExtras {
   std::uint64_t patience = 0;
   // What the publisher's evaluators have said of the event: see NamedFilter.
   BytesView verdicts{};
+  // A client has retained the event. Of such events of a topic, only the newest in the cluster counts.
+  bool is_of_client = false;
 
   bool operator==(const EventExtras&) const = default;
 };

@@ -246,9 +246,13 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
     call = session_.remember_subscription(number, std::move(wanted));
   }
   const auto answer = ask(std::move(call), deadline);
-  if (answer) return queue;
-  unsubscribe(number);
-  return fail(answer.error());
+  if (!answer) {
+    unsubscribe(number);
+    return fail(answer.error());
+  }
+  const std::lock_guard lock(mutex_);
+  session_.on_subscribed(number);
+  return queue;
 }
 
 void Connection::unsubscribe(std::uint64_t number) {

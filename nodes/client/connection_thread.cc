@@ -158,6 +158,11 @@ void Connection::carry_out() {
   for (const auto& [subscription, events] : std::exchange(actions_.missed, {})) {
     if (const auto queue = queue_of(subscription)) queue->drop(events);
   }
+  if (std::exchange(actions_.has_uncounted_gap, false)) {
+    warn(LogCode::warning("event.client_gap"),
+         "the subscriptions continue at a restarted or another node; any events in between are lost, and `dropped` "
+         "does not count them");
+  }
   for (const auto& text : std::exchange(actions_.warnings, {}))
     warn(LogCode::warning("event.client_evaluator_failed"), text);
   const auto move_to = std::exchange(actions_.move_to, std::nullopt);

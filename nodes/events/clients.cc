@@ -160,7 +160,7 @@ void Clients::publish(ClientPublish& wanted) {
     inner->with_peer([&](Peer& peer) { peer.served(ticket, body); });
   };
   plane_.publish_async(event.topic, event.params, event.payload, event.patience, done,
-                       {.headers = event.headers, .retain = event.retain, .holder = wanted.holder});
+                       {.headers = event.headers, .retain = event.retain, .holder = wanted.holder, .is_of_client = true});
 }
 
 // Answers may come to their end on any thread.

@@ -106,7 +106,9 @@ Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, 
 // Prepared before locking, to keep the critical section short. Most events need neither field.
 EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView payload,
                                          const EventOptions& options, BytesView verdicts) {
-  return {wire::encode_extras({.headers = options.headers, .verdicts = verdicts}),
+  return {wire::encode_extras({.headers = options.headers,
+                               .verdicts = verdicts,
+                               .is_of_client = options.is_of_client && options.retain}),
           prepare_payload(topic, payload, options)};
 }
 

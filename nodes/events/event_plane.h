@@ -84,6 +84,7 @@ struct EventOptions {
   const PayloadCopy* loan = nullptr;  // the payload is this result of loan()
   std::string_view holder{};          // of a retained event: see Shares
   BytesView extras{};                 // Optional: `headers` as encoded extras, which saves that work.
+  bool is_of_client = false;
 };
 
 class NodePool;

@@ -89,7 +89,7 @@ void EventPlane::set_paused(RegistrationId id, bool is_paused) {
 void EventPlane::repeat_latest(RegistrationId id, const std::vector<LostEvent>& lost) {
   Lock lock(mutex_);
   if (closed_) return;
-  machine_.repeat_latest(id, lost);
+  machine_.repeat_latest(id, lost, {hooks_.mono(), hooks_.wall()});
   leave(lock);
 }
 

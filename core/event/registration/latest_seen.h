@@ -15,6 +15,7 @@
 
 #include "headrace/ids.h"
 #include "headrace/limits/events.h"
+#include "headrace/time.h"
 
 namespace headrace {
 
@@ -29,6 +30,30 @@ class LatestSeen final {
   // That event, or a newer one of its topic and publisher.
   bool has(std::string_view topic, EventId id) const {
     return newest(key_of(topic, id)) >= id.low();
+  }
+
+  // Whether the registration may hold a value of the topic that this event would clear.
+  bool needs_tombstone(std::string_view topic, EventId id) const {
+    const auto key = key_of(topic, id);
+    return has_forgotten_ || recent_.contains(key) || older_.contains(key);
+  }
+  // All events are welcome again.
+  void forget_events() {
+    recent_.clear();
+    older_.clear();
+    missed_.clear();
+    has_forgotten_ = true;
+  }
+
+  // Clients change their nodes, so all clients count as one publisher, whose events are ordered by time.
+  enum class OfClient : std::uint8_t { kFirst, kNewest, kOutdated };
+  OfClient note_of_client(std::string_view topic, WallTime time) {
+    if (of_clients_.size() >= limits::kLatestSeen) of_clients_.clear();
+    const auto [newest, is_first] =
+        of_clients_.try_emplace(std::hash<std::string_view>{}(topic), time);
+    if (time < newest->second) return OfClient::kOutdated;
+    newest->second = time;
+    return is_first ? OfClient::kFirst : OfClient::kNewest;
   }
 
   // The queue had no room for the event.
@@ -63,6 +88,8 @@ class LatestSeen final {
 
   // The newest event of each publisher and topic.
   std::unordered_map<std::uint64_t, std::uint64_t> recent_, older_;
+  std::unordered_map<std::uint64_t, WallTime> of_clients_;  // By the hash of the topic.
+  bool has_forgotten_ = false;
   EventId refused_;
   std::map<NodeId, std::uint64_t> missed_;
 };

@@ -61,7 +61,7 @@ void Plane::serve(const ClientSubscribe& action) {
 void Plane::serve(const ClientChange& action) {
   const auto id = of_clients_.at(action.subscription);
   HEADRACE_CHECK(action.what != ClientChange::What::kNextPage);  // The simulator ends no page.
-  if (action.what == ClientChange::What::kRepeatLatest) return machine_.repeat_latest(id, {});
+  if (action.what == ClientChange::What::kRepeatLatest) return machine_.repeat_latest(id, {}, {time_.now(), {}});
   machine_.set_paused(id, action.what == ClientChange::What::kPause, time_.now());
 }
 

@@ -17,6 +17,8 @@ inline constexpr std::size_t kOpenRequests = 16'384;      // One node's unanswer
 inline constexpr std::size_t kAnswersBytes = 256 << 20;   // Per request: four maximal replies.
 inline constexpr std::size_t kRetainedTopics = 16'384;    // Per node.
 inline constexpr std::size_t kRetainedBytes = 256 << 20;  // Per node: four maximal events.
+// Per node, the events that have cleared a topic. There are also at most kRetainedTopics of them.
+inline constexpr std::size_t kTombstoneBytes = 8 << 20;
 // The topics that a registration remembers, to filter duplicate retained events: about 2 MB.
 inline constexpr std::size_t kLatestSeen = 65'536;
 // A filter function's encoded parameters. As hex digits, they share kSelectorBytes with `where`.
