@@ -91,7 +91,10 @@ void EventQueue::count_overflow(const ReceivedEvent& event) {
     lost_[{event.node, event.topic}] = {event.node, event.topic, event.id, event.seq};
 }
 
-void EventQueue::drop(std::uint64_t events) { missed_ += events; }
+void EventQueue::drop(std::uint64_t events) {
+  const std::lock_guard lock(mutex_);
+  dropped_ += events;
+}
 
 void EventQueue::watch_losses(OnLost on_lost) {
   const std::lock_guard lock(mutex_);
@@ -156,7 +159,7 @@ Result<std::optional<ReceivedEvent>> EventQueue::poll() {
 // Whether take() has an event or an error. First drops the requests whose timeouts have passed.
 bool EventQueue::has_news(std::unique_lock<std::mutex>& lock) {
   while (!events_.empty() && events_.front().expires != kNever && events_.front().expires <= runtime::mono_now()) {
-    ++missed_;
+    ++dropped_;
     auto expired = take(lock);
     if (lock) lock.unlock();
     expired = {};  // The end of a request calls the node.

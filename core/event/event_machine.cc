@@ -35,7 +35,7 @@ std::optional<NodeId> member_whose_state(std::string_view topic, BytesView param
   const auto decoded = decode_params(params);
   if (!decoded) return {};
   const auto node = decoded->find("node");
-  if (!node || *node == nullptr) return {};
+  if (!node) return {};
   const auto id = (*node)->as_text().and_then(NodeId::parse);
   return id ? std::optional(*id) : std::nullopt;
 }

@@ -293,7 +293,6 @@ class EventPlane final : public EventPort {
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
   void keep_pace(std::size_t payload_bytes);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
-  void pass_drops(RegistrationId id, const Runner& runner) const HEADRACE_REQUIRES(mutex_);
   std::optional<Note> first_drops(RegistrationId id, Runner& runner) HEADRACE_REQUIRES(mutex_);
   std::vector<RegistrationInfo> list_registrations(std::size_t most) const HEADRACE_REQUIRES(mutex_);
   void let_go_of(std::shared_ptr<Asked> asked);

@@ -28,6 +28,11 @@ constexpr std::size_t kCallbacksPerLook = 32;  // at the clock
 constexpr std::size_t kPageBytes = 4 << 20;    // of retained events, for a client
 constexpr Micros kQuick{100};                  // a callback that the loop may run itself
 
+void pass_drops(const EventIntake& intake, RegistrationId id, EventQueue* buffer) {
+  const auto* use = buffer != nullptr ? intake.use(id) : nullptr;
+  if (use != nullptr) buffer->set_feeder_drops(use->dropped, use->missed);
+}
+
 }  // namespace
 
 EventIntake::Progress EventPlane::progress(RegistrationId id) const {
@@ -103,11 +108,6 @@ void EventPlane::drain(RegistrationId id) {
   if (buffer && buffer->stop_pausing()) resume(id);
 }
 
-void EventPlane::pass_drops(RegistrationId id, const Runner& runner) const {
-  const auto* use = runner.buffer ? machine_.intake().use(id) : nullptr;
-  if (use != nullptr) runner.buffer->set_feeder_drops(use->dropped, use->missed);
-}
-
 std::optional<Note> EventPlane::first_drops(RegistrationId id, Runner& runner) {
   const auto* use = runner.warns_of_drops ? machine_.intake().use(id) : nullptr;
   if (use == nullptr || use->dropped == 0) return {};
@@ -119,7 +119,7 @@ std::optional<Note> EventPlane::first_drops(RegistrationId id, Runner& runner) {
 
 void EventPlane::report_drops(RegistrationId id) {
   const Lock lock(mutex_);
-  if (const auto at = runners_.find(id); at != runners_.end()) pass_drops(id, *at->second);
+  if (const auto at = runners_.find(id); at != runners_.end()) pass_drops(machine_.intake(), id, at->second->buffer.get());
 }
 
 void EventPlane::count_failure(RegistrationId id) {
@@ -267,7 +267,7 @@ void EventPlane::run(RegistrationId id) {
     more = all && now < until && !runner->removed.load(std::memory_order_relaxed) &&
            runner->page_bytes < kPageBytes &&
            !(runner->buffer && runner->buffer->must_pause());
-    pass_drops(id, *runner);
+    pass_drops(machine_.intake(), id, runner->buffer.get());
     if (!all) {
       machine_.put_back(id, std::move(*batch));
     } else {

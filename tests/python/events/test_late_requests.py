@@ -1,10 +1,11 @@
 """A request that is delayed on its way never starts after its timeout."""
 
 import time
+from pathlib import Path
 
 import headrace
 import pytest
-from processes import Daemon, Program, thread_states
+from processes import Daemon, Program
 from waiting import wait_for
 
 
@@ -42,7 +43,8 @@ def test_the_timeout_of_the_command_includes_the_time_to_connect(tmp_path):
         daemon.pause()
         words = ("request", "valve", "--timeout", "0.2s", "--node", daemon.endpoint)
         with Program(*words) as command:
-            wait_for(lambda: len(thread_states(command.pid)) > 1)  # It has begun to connect.
+            threads = Path(f"/proc/{command.pid}/task")
+            wait_for(lambda: len(list(threads.iterdir())) > 1)  # It has begun to connect.
             time.sleep(0.5)
             daemon.resume()
             assert command.wait() == 3
