@@ -70,6 +70,7 @@ headrace\.django\..*
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)  # A type checker gets a tenth of a core beside the other tests.
 def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
     (tmp_path / "allowed").write_text(ALLOWED)
     (tmp_path / "run_stubtest.py").write_text(STUBTEST)
@@ -77,6 +78,7 @@ def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)  # A type checker gets a tenth of a core beside the other tests.
 def test_the_package_passes_a_strict_type_check(tmp_path: pathlib.Path) -> None:
     run_tool("mypy", "--strict", "--cache-dir", str(tmp_path), "-p", "headrace", cwd=tmp_path)
 
