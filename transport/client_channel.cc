@@ -10,7 +10,6 @@
 #include <string>
 #include <utility>
 
-#include "core/base/timers/calls.h"
 #include "core/trust/pairing_advice.h"
 #include "transport/system/forks.h"
 #include "transport/dialling/redial_watch.h"
@@ -189,8 +188,7 @@ void ClientChannel::Impl::close_control() {
 Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to) {
   auto dealer = make_dealer(context_, Lane::kControl, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
-  // The node has dropped the client by then. A new connection is sooner than TCP's next attempt.
-  dealer->set(zmq::sockopt::tcp_maxrt, static_cast<int>(Millis(timers::kClientSilence).count()));
+  prepare_for_client(*dealer);
   if (listener_) {
     prepare_after_exchange(*dealer, *security_.credential, listener_->key);
     dealer->set(zmq::sockopt::reconnect_ivl, kRedialPutOffMs);

@@ -8,6 +8,7 @@
 
 #include "core/base/check.h"
 #include "core/base/program_signals.h"
+#include "core/base/timers/calls.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
 #include "transport/system/tcp.h"
@@ -188,6 +189,11 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
   dealer->set(zmq::sockopt::reconnect_ivl, static_cast<int>(kFirstRedial.count()));
   dealer->set(zmq::sockopt::reconnect_ivl_max, static_cast<int>(kLongestRedial.count()));
   return dealer;
+}
+
+// The node has dropped a silent client by this time, and a new connection is sooner than TCP's next attempt.
+void prepare_for_client(zmq::socket_t& dealer) {
+  dealer.set(zmq::sockopt::tcp_maxrt, static_cast<int>(Millis(timers::kClientSilence).count()));
 }
 
 // The kernel answers these probes also for a process that is busy or paused, so an overloaded store

@@ -53,6 +53,7 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
 // Only a leaf can restore its connections, so its DEALERs notice a dead connection within seconds,
 // and redial at least once a second. `round_trip` is zero if it is unknown.
 void prepare_for_leaf(zmq::socket_t& dealer, Nanos round_trip);
+void prepare_for_client(zmq::socket_t& dealer);  // For the control lane.
 // Turns libzmq's redial off. With the listener's key, also makes the DEALER a CURVE client. That key
 // must be certified, because a listener whose key a DEALER accepts can make libzmq abort.
 void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,

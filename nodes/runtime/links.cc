@@ -131,6 +131,7 @@ void Links::drop_link(const NodeId& node) {
   const auto found = links_.find(node);
   if (found == links_.end()) return;
   moving_.erase(node);
+  guessing_.erase(node);
   drop_all(found->second);
   if (const Link& link = found->second; transport_.is_connecting(link.id)) {
     parked_[node] = {link.id, link.reach.incarnation, link.control, mono_now()};
@@ -154,9 +155,13 @@ std::optional<std::string> Links::host_of(const Reach& reach, const transport::E
   return hosts->front();
 }
 
-// A large cluster has many links that are never used.
+// A large cluster has many links that are never used. Control messages wait for the check of a guess,
+// because they would be lost at a wrong address.
 void Links::check_address(Link& link) {
-  if (!std::exchange(link.is_checked, true)) addresses_.check(link.reach.node, mono_now());
+  constexpr Millis kGuessCheckedWithin{1'200};
+  if (std::exchange(link.is_checked, true) || !addresses_.check(link.reach.node, mono_now())) return;
+  link.lanes[index(wire::Lane::kControl)].full = true;
+  guessing_[link.reach.node] = mono_now() + kGuessCheckedWithin;
 }
 
 std::vector<NodeId> Links::follow_addresses(MonoTime now) {
@@ -173,6 +178,11 @@ std::vector<NodeId> Links::follow_addresses(MonoTime now) {
     moving_[node] = has_failed ? now : now + kMoveStallsAfter;
     look_at_moves_ = has_failed ? now : now + kLookAtMovesEvery;  // libzmq may still hold a frame.
   }
+  std::erase_if(guessing_, [&](const auto& guess) {
+    if (now < guess.second && addresses_.is_in_question(guess.first)) return false;
+    on_room(links_.at(guess.first).id, wire::Lane::kControl);
+    return true;
+  });
   std::vector<NodeId> roomy;
   if (moving_.empty() || now < look_at_moves_) return roomy;
   look_at_moves_ = now + kLookAtMovesEvery;
@@ -192,7 +202,9 @@ std::vector<NodeId> Links::follow_addresses(MonoTime now) {
 
 MonoTime Links::next_timer() const {
   const bool has_nothing = links_.empty() && dials_.empty() && sought_.empty() && parked_.empty();
-  return std::min({has_nothing ? kNever : sweep_at_, addresses_.next(), moving_.empty() ? kNever : look_at_moves_});
+  auto next = std::min({has_nothing ? kNever : sweep_at_, addresses_.next(), moving_.empty() ? kNever : look_at_moves_});
+  for (const auto& [node, until] : guessing_) next = std::min(next, until);
+  return next;
 }
 
 std::optional<transport::Endpoint> Links::endpoint_of(const NodeId& node) const {

@@ -147,6 +147,7 @@ class Links final {
   std::unordered_map<NodeId, Parked> parked_;
   transport::AddressBook addresses_;
   std::map<NodeId, MonoTime> moving_;  // The data lanes that still use an old address, and until when.
+  std::map<NodeId, MonoTime> guessing_;  // The control lanes that wait for the check of their address.
   MonoTime look_at_moves_{};
   std::map<std::string, Dial> dials_;                         // by endpoint
   std::map<Bytes, wire::FrameBuilder, std::less<>> clients_;  // of this turn

@@ -127,11 +127,21 @@ void AddressBook::question(const NodeId& node, Member& member, MonoTime now) {
   knock_at_replacements(node, member, now);
 }
 
-void AddressBook::check(const NodeId& node, MonoTime now) {
+bool AddressBook::check(const NodeId& node, MonoTime now) {
   Member* member = with_a_choice(node);
-  if (member == nullptr) return;
-  member->find(member->chosen)->is_proven() ? knock_at_replacements(node, *member, now)
-                                            : question(node, *member, now);
+  if (member == nullptr) return false;
+  if (member->find(member->chosen)->is_proven()) {
+    knock_at_replacements(node, *member, now);
+    return false;
+  }
+  const auto knocks = knocker_.under_way();
+  question(node, *member, now);
+  return knocker_.under_way() > knocks + 1;
+}
+
+bool AddressBook::is_in_question(const NodeId& node) const {
+  const auto found = members_.find(node);
+  return found != members_.end() && found->second.is_in_question;
 }
 
 // For a node that may never become a member.

@@ -34,8 +34,10 @@ class AddressBook final {
   void reset(const NodeId& node);
   void forget(const NodeId& node) { members_.erase(node); }
 
-  // Checks all addresses, or only the better ones if the chosen address is proven.
-  void check(const NodeId& node, MonoTime now);
+  // Checks all addresses, or only the better ones if the chosen address is proven. Returns whether
+  // the chosen address is one guess among several, whose check has begun.
+  bool check(const NodeId& node, MonoTime now);
+  bool is_in_question(const NodeId& node) const;
   void on_beacon(const NodeId& node, const std::string& host, MonoTime now);
   // The member has connected from `source`. If it announces that address, that counts like a beacon.
   void on_connected(const NodeId& node, std::string_view source, MonoTime now);

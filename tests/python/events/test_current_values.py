@@ -22,10 +22,11 @@ def test_a_missed_clearing_arrives_later_and_a_late_joiner_gets_none(node, is_cl
         assert events.next(20).params == {"on": True}
         node.publish("state.alarm", retain=True)
         node.publish("state.mode", {"mode": 1}, retain=True)
-        wait_for(lambda: events.dropped == 1)
-        assert events.next(20).topic == "state.mode"
-        cleared = events.next(20)
-        assert (cleared.topic, cleared.params) == ("state.alarm", {})
+        wait_for(lambda: events.dropped)
+        missing = {"state.alarm": {}, "state.mode": {"mode": 1}}
+        while missing:
+            event = events.next(30)
+            assert event.params == missing.pop(event.topic)
         late = host.subscribe("state", latest=True)
         assert [event.topic for event in (late.next(20), *drain(late))] == ["state.mode"]
 

@@ -239,7 +239,7 @@ TEST_CASE("a link leaves an address at which nobody answers") {
   a.links.append(node(2), Lane::kControl, message(10));
   REQUIRE(turn_until(a, b, [&] { return a.links.endpoint_of(node(2))->host == "127.0.0.3"; }));
   for (const auto lane : {Lane::kControl, Lane::kData}) a.links.append(node(2), lane, message(10));
-  CHECK(turn_until(a, b, [&] { return b.messages() == 2; }));
+  CHECK(turn_until(a, b, [&] { return b.messages() == 3; }));  // The first message has waited.
 }
 
 TEST_CASE("a link leaves an address at which another node answers, after missed pings") {
