@@ -1,6 +1,7 @@
 // The last events of topics, and what a registration remembers of those it was offered.
 #include "core/event/retained_events.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
@@ -21,9 +22,20 @@ void put(RetainedEvents& retained, std::string_view topic, std::string_view payl
   retained.put(event, {}, holder);
 }
 
+// Without the tombstones, the oldest first.
+std::vector<const wire::EventMessage*> values(const RetainedEvents& retained) {
+  auto numbers = retained.candidates_for("*");
+  std::ranges::sort(numbers);
+  std::vector<const wire::EventMessage*> events;
+  for (const auto number : numbers) {
+    if (const auto& event = retained.find(number)->event; !event.payload.empty()) events.push_back(&event);
+  }
+  return events;
+}
+
 std::vector<std::string> kept(const RetainedEvents& retained) {
   std::vector<std::string> payloads;
-  for (const auto& [number, parcel] : retained.events()) payloads.emplace_back(parcel->event.payload);
+  for (const auto* event : values(retained)) payloads.emplace_back(event->payload);
   return payloads;
 }
 
@@ -40,22 +52,31 @@ TEST_CASE("the last event of a topic is kept until an empty one takes it away") 
   CHECK(kept(retained) == std::vector<std::string>{"3"});
 }
 
+TEST_CASE("tombstones have their own limit, and displace no value") {
+  RetainedEvents retained;
+  put(retained, "price", "1");
+  for (std::size_t i = 0; i <= limits::kRetainedTopics; ++i) put(retained, "job." + std::to_string(i), {});
+  CHECK(kept(retained) == std::vector<std::string>{"1"});
+  CHECK(retained.candidates_for("job").size() == limits::kRetainedTopics);
+  CHECK(retained.candidates_for("job.0").empty());
+}
+
 TEST_CASE("what was published longest ago makes room for others") {
   RetainedEvents many;
   for (std::size_t i = 0; i <= limits::kRetainedTopics; ++i) {
     const auto text = std::to_string(i);
     put(many, text, text);
   }
-  CHECK(many.events().size() == limits::kRetainedTopics);
-  CHECK(many.events().begin()->second->event.payload == "1");
+  CHECK(values(many).size() == limits::kRetainedTopics);
+  CHECK(values(many).front()->payload == "1");
 
   RetainedEvents large;
   const Bytes quarter(limits::kRetainedBytes / 4 - sizeof(EventParcel) - 1, 'x');  // with a topic of one letter
   for (const auto* topic : {"a", "b", "c", "d"}) put(large, topic, quarter);
-  CHECK(large.events().size() == 4);
+  CHECK(values(large).size() == 4);
   put(large, "e", "x");
-  CHECK(large.events().size() == 4);
-  CHECK(large.events().begin()->second->event.topic == "b");
+  CHECK(values(large).size() == 4);
+  CHECK(values(large).front()->topic == "b");
 }
 
 TEST_CASE("A limited credential beyond its share displaces only events of limited credentials") {
@@ -69,20 +90,20 @@ TEST_CASE("A limited credential beyond its share displaces only events of limite
   CHECK(kept(retained).at(1) == "a0");
   fill("a", limits::kCredentialRetainedTopics + 1);
   CHECK(kept(retained).at(1) == "a1");
-  CHECK(retained.events().size() == 1 + limits::kCredentialRetainedTopics);
+  CHECK(values(retained).size() == 1 + limits::kCredentialRetainedTopics);
 
   for (const char* holder : {"b", "c", "d", "e"}) fill(holder, limits::kCredentialRetainedTopics);
-  CHECK(retained.events().size() == 1 + limits::kRetainedTopics * 3 / 4);
+  CHECK(values(retained).size() == 1 + limits::kRetainedTopics * 3 / 4);
   CHECK(kept(retained).front() == "first");
 
   RetainedEvents large;
   put(large, "price", "first");
   const Bytes half(limits::kCredentialRetainedBytes / 2 - sizeof(EventParcel) - 1, 'x');
   for (const auto* topic : {"a", "b"}) put(large, topic, half, "hall");
-  CHECK(large.events().size() == 3);
+  CHECK(values(large).size() == 3);
   put(large, "c", "x", "hall");
-  CHECK(large.events().size() == 3);
-  CHECK(large.events().begin()->second->event.topic == "price");
+  CHECK(values(large).size() == 3);
+  CHECK(values(large).front()->topic == "price");
 }
 
 TEST_CASE("only the topics under a pattern's first words are candidates for it") {
@@ -91,7 +112,7 @@ TEST_CASE("only the topics under a pattern's first words are candidates for it")
   const auto candidates = [&](std::string_view pattern) {
     std::string topics;
     for (const auto number : retained.candidates_for(pattern))
-      topics += std::string(retained.events().at(number)->event.topic) + ' ';
+      topics += std::string(retained.find(number)->event.topic) + ' ';
     return topics;
   };
   CHECK(candidates("a") == "a a.b a.b.c ");

@@ -262,7 +262,7 @@ TEST_CASE("a link leaves an address at which another node answers, after missed 
 TEST_CASE("a link keeps its address if the member was silent at all addresses") {
   End a(1);
   const auto port = End(2, "127.0.0.2").transport.control_endpoint().port;
-  Reach told{node(2), 102, transport::Endpoint{"127.0.0.2", port}.text()};
+  Reach told{node(2), 102, transport::Endpoint{"127.0.0.2", port}.text(), ""};
   told.hosts = {"127.0.0.2", "127.0.0.3"};
   REQUIRE(a.links.reach(told));
   auto& addresses = a.links.addresses();
