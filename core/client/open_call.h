@@ -27,8 +27,7 @@ struct Request {
   MonoTime rounds_until = kNever;  // The first answer after this time ends such a call.
   bool joins = false;  // An add may share its call with others, because nobody will cancel it.
   bool is_large_add = false;  // The add is too large for one message. See core/call/large_add.h.
-  MonoTime replies_until =
-      kNever;  // The end of the timeout, if the call is an event that is a request.
+  MonoTime replies_until = kNever;  // For a request: the end of its timeout.
 
   // Whether a second copy of the call does no harm.
   bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }

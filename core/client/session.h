@@ -139,8 +139,8 @@ class Session final {
   CallSender sender_;
   wire::BlobAssembler blobs_;
   Subscriptions subscriptions_{options_.first_token};
-  std::map<std::uint64_t, MonoTime>
-      hellos_;  // When each unanswered hello was written, by its number.
+  // When each unanswered hello was written, by its number.
+  std::map<std::uint64_t, MonoTime> hellos_;
   MonoTime hello_at_{}, alive_at_{};
   std::uint64_t own_revocations_ = 0;
   // The digest that the current node has sent, or 0. It is not named to another node, because a

@@ -2,8 +2,9 @@
 //
 // The first choice is a guess, because two machines can have separate networks with the same
 // numbers. The book checks addresses with a Knocker. It changes to an address that answers if that
-// address has a better path, or if the chosen address is silent at the same time. Nothing is checked periodically:
-// the reasons for a check are a link's first use, a missed ping, a beacon and a change of interfaces.
+// address has a better path, or if the chosen address is silent at the same time. Nothing is checked
+// periodically: the reasons for a check are a link's first use, a missed ping, a beacon, a connection
+// from the member and a change of interfaces.
 //
 // Owned and called by one thread. Nothing blocks.
 #pragma once
@@ -62,7 +63,7 @@ class AddressBook final {
     std::string host;
     Path path{};
     bool is_announced = false;
-    bool has_sent_beacon = false;
+    bool has_sent_beacon = false;  // A connection from this address counts too.
     bool has_carried_ping = false;
     unsigned missed_pings = 0;
 

@@ -74,7 +74,7 @@ class EventQueue final {
   // Appends a copy. See OnOptions::zero_copy.
   void push(const Event& event, std::shared_ptr<Replier> replier = {},
             std::shared_ptr<runtime::Handling> handling = {}, bool zero_copy = false);
-  void drop(std::uint64_t events = 1);  // Counts events that were lost before they reached the buffer.
+  void drop(std::uint64_t events = 1);  // Counts events that were lost without an overflow.
   void close();                   // Makes next() fail once the buffer is empty.
   void close(Error why);          // The same, with this error instead of kClosed.
 
@@ -91,7 +91,7 @@ class EventQueue final {
   std::uint64_t read(Reader reader);
   void cancel(std::uint64_t read, Error why);  // Passes `why` to the reader, if it still waits.
   std::uint64_t dropped() const;  // All events that the subscription has missed.
-  std::uint64_t overflowed() const;  // The events for which this node or client had no room.
+  std::uint64_t overflowed() const;  // Without the misses that the feeder has reported.
   // `on_lost` learns the last dropped event of each publisher and topic, when the reader takes its
   // next event. Call this before the first read.
   using OnLost = std::function<void(const std::vector<LostEvent>&)>;
